@@ -66,7 +66,8 @@ devnet() { echo "devnet $*" >>background; }
 //
 // Stage: all
 func TestRecommendedLayout(t *testing.T) {
-	s := newSite(t)
+	s := newSite(t, 4)
+	s.prepareLayout()
 	s.follow("Start the nodes")
 	s.healthy("op0", "op1", "op2", "op3", "follower5", "follower6")
 	s.follow("Post the bonds")
@@ -140,7 +141,8 @@ func (s *site) guardsPorts() {
 	s.stop("follower6") // the other one is enough
 }
 
-func newSite(t *testing.T) *site {
+// newSite has the files of two chains, and their L1.
+func newSite(t *testing.T, blockTime uint64) *site {
 	var bin string
 	for _, name := range []string{"devnet", "op-geth", "op-node", "stock-op-geth", "stock-op-node", "op-shared-sequencer"} {
 		bin = filepath.Dir(systemtest.Program(t, name))
@@ -163,21 +165,20 @@ func newSite(t *testing.T) *site {
 			os.RemoveAll(dir)
 		}
 	})
-	s.must(fmt.Sprintf("devnet genesis --out chains --l2.block-time %d && rm chains/*.key && mkdir signers", pace.Seconds(4)))
+	s.must(fmt.Sprintf("devnet genesis --out chains --l2.block-time %d", pace.Seconds(blockTime)))
 	chains, err := genesis.Load(filepath.Join(dir, "chains"))
 	require.NoError(t, err)
 	l1, err := devnet.StartL1(devnet.L1Config{Dir: t.TempDir(), Genesis: chains.L1, Host: "127.0.0.1", BlockTime: pace.Seconds(4), Finality: 1, Log: silent})
 	require.NoError(t, err)
 	t.Cleanup(func() { l1.Close() })
 	s.env = append(s.env, "OP_SHARED_SEQUENCER_L1="+l1.HTTP(), "OP_SHARED_SEQUENCER_L1_BEACON="+l1.Beacon(), "OP_SUPERNODE_VN_ALL_L1_BEACON_SLOT_DURATION_OVERRIDE=2")
-	s.prepareNodes()
-	s.env = append(s.env, "GATEWAY="+localURL(s.ports["op0"]["rpc"])+"/eth")
 	t.Cleanup(func() { s.stop(slices.Collect(maps.Keys(s.programs))...) })
 	return s
 }
 
-func (s *site) prepareNodes() {
+func (s *site) prepareLayout() {
 	t := s.t
+	s.must("rm chains/*.key && mkdir signers")
 	dev, err := genesis.DevKeys()
 	require.NoError(t, err)
 	key := func(k *ecdsa.PrivateKey, err error) *ecdsa.PrivateKey {
@@ -186,26 +187,32 @@ func (s *site) prepareNodes() {
 	}
 	require.NoError(t, crypto.SaveECDSA(filepath.Join(s.dir, "holder.key"), key(dev.User(1))))
 	for i, node := range []string{"op0", "op1", "op2", "op3", "op4", "follower5", "follower6"} {
-		names := []string{"node-rpc", "rpc", "metrics", "consensus", "gossip", "geth-http", "geth-auth", "geth-p2p"}
 		if strings.HasPrefix(node, "op") {
+			s.givePorts(node)
 			s.signers[node] = map[string]*signertest.Signer{
 				"operator": signertest.Web3Signer(t, key(crypto.GenerateKey())), "relayer": signertest.OpSigner(t, key(dev.User(2+i))),
 				"consensus": signertest.Privval(t, "ours", fmt.Sprint("127.0.0.1:", s.twoPorts())),
 			}
 		} else {
-			names = append(names, "batcher")
+			s.givePorts(node, "batcher")
 			s.signers[node] = map[string]*signertest.Signer{
 				"p2p-901": signertest.OpSigner(t, key(dev.SequencerP2P(901))), "p2p-902": signertest.OpSigner(t, key(dev.SequencerP2P(902))),
 			}
 		}
-		s.ports[node] = map[string]int{}
-		for j, name := range names {
-			s.ports[node][name] = s.twoPorts()
-			names[j] = fmt.Sprintf("%s=127.0.0.1:%d", name, s.ports[node][name])
-		}
-		require.NoError(t, os.WriteFile(filepath.Join(s.dir, node+".ports"), []byte(strings.Join(names, ",")), 0o600))
 		require.NoError(t, os.Symlink(signertest.File(t, s.signers[node]), filepath.Join(s.dir, "signers", node+".json")))
 	}
+	s.env = append(s.env, "GATEWAY="+localURL(s.ports["op0"]["rpc"])+"/eth")
+}
+
+// givePorts writes the file from which layoutShell takes a node's --listen.
+func (s *site) givePorts(node string, more ...string) {
+	var listen []string
+	s.ports[node] = map[string]int{}
+	for _, name := range append(more, "node-rpc", "rpc", "metrics", "consensus", "gossip", "geth-http", "geth-auth", "geth-p2p") {
+		s.ports[node][name] = s.twoPorts()
+		listen = append(listen, fmt.Sprintf("%s=127.0.0.1:%d", name, s.ports[node][name]))
+	}
+	require.NoError(s.t, os.WriteFile(filepath.Join(s.dir, node+".ports"), []byte(strings.Join(listen, ",")), 0o600))
 }
 
 // twoPorts returns the first of two in a row, one for each chain.

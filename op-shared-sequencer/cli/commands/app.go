@@ -28,7 +28,7 @@ func newApp(env Env) *app { return &app{env, newTerminal(env)} }
 
 func (a *app) commandLine() *cli.App {
 	commands := append(remote.Commands(a.Env, a.terminal.Screen),
-		a.initCommand(), a.runCommand(), a.keysCommand(), a.genesisCommand(), a.operatorsCommand(), registrycmd.New(a.Env, a.readKey, a.support),
+		a.initCommand(), a.runCommand(), a.keysCommand(), a.genesisCommand(), a.handOverCommand(), a.takeOverCommand(), a.operatorsCommand(), registrycmd.New(a.Env, a.readKey, a.support),
 		a.failsafeCommand(), a.adminCommand(), a.faultProofsCommand(), a.snapshotCommand(),
 		a.checkConfigCommand(), a.deployRouterCommand(), a.drillCommand(), a.auditCommand(), a.arrivalsCommand(),
 	)

@@ -81,11 +81,11 @@ func (a *app) checkConfig(c *cli.Context) error {
 	if !opts.Online {
 		found = append(found, preflight.Finding{Fine: true, Unchecked: true, Text: "L1, the clients, the other operators and fault proofs: add --" + onlineFlag.Name})
 	}
-	mistakes := slices.ContainsFunc(found, func(f preflight.Finding) bool { return !f.Warning && !f.Fine })
+	mistakes := slices.ContainsFunc(found, isMistake)
 	wrong := slices.DeleteFunc(append([]preflight.Finding{}, found...), func(f preflight.Finding) bool { return f.Fine })
 	if err := a.Print(c, wrong, func(w io.Writer) error { // scripts take an empty list for a good configuration
 		for _, f := range found {
-			fmt.Fprintf(w, "%-8s %s\n", label(f), f.Text)
+			printFinding(w, f)
 		}
 		if !mistakes {
 			fmt.Fprintln(w, "ok       op-node can start with this")
@@ -105,6 +105,10 @@ func (a *app) checkConfig(c *cli.Context) error {
 	return nil
 }
 
+func isMistake(f preflight.Finding) bool { return !f.Warning && !f.Fine }
+
+func printFinding(w io.Writer, f preflight.Finding) { fmt.Fprintf(w, "%-8s %s\n", label(f), f.Text) }
+
 // label begins a finding's line.
 func label(f preflight.Finding) string {
 	switch {
@@ -121,25 +125,38 @@ func label(f preflight.Finding) string {
 
 // checkInstalled has the settings in --dir checked, unless the caller has given others. If their node runs, it has its ports.
 func checkInstalled(c *cli.Context) error {
-	s, err := readSettings(c.Path(dirFlag))
-	getenv := os.Getenv
-	if c.IsSet(dirFlag) { // the shell may have the variables of another node
-		getenv = func(string) string { return "" }
+	given := c.IsSet(envFileFlag.Name)
+	if err := findSettings(c, c.Args().Slice()); err != nil || given || !c.IsSet(envFileFlag.Name) {
+		return err
 	}
-	chains, _, _ := flags.ChainIDs(append([]string{"op-node"}, c.Args().Slice()...), getenv)
-	switch {
-	case c.IsSet(envFileFlag.Name), c.IsSet(pidFlag.Name), len(chains) > 0, !c.IsSet(dirFlag) && (c.NArg() > 0 || !exists(s.file())):
-		return nil
-	case err != nil:
-		return usageError("--%s: %w: expected settings of init that this user may read", dirFlag, err)
+	s, err := readSettings(c.Path(dirFlag))
+	if err != nil {
+		return err
 	}
 	ctx, cancel := context.WithTimeout(c.Context, c.Duration(timeoutFlag.Name))
 	defer cancel()
 	node := upgrades.Endpoint{URL: installed.Node.URL(s.env)}
 	if !c.IsSet(portsFlag.Name) && node.Call(ctx, nil, "heartbeat_check") == nil {
-		err = c.Set(portsFlag.Name, "false")
+		return c.Set(portsFlag.Name, "false")
 	}
-	return errors.Join(err, c.Set(envFileFlag.Name, s.file()))
+	return nil
+}
+
+// findSettings points --env-file at the settings in --dir, unless the caller has given others. args are flags of op-node.
+func findSettings(c *cli.Context, args []string) error {
+	s, err := readSettings(c.Path(dirFlag))
+	getenv := os.Getenv
+	if c.IsSet(dirFlag) { // the shell may have the variables of another node
+		getenv = func(string) string { return "" }
+	}
+	chains, _, _ := flags.ChainIDs(append([]string{"op-node"}, args...), getenv)
+	switch {
+	case c.IsSet(envFileFlag.Name), c.IsSet(pidFlag.Name), len(chains) > 0, !c.IsSet(dirFlag) && !exists(s.file()):
+		return nil
+	case err != nil:
+		return usageError("--%s: %w: expected settings of init that this user may read", dirFlag, err)
+	}
+	return c.Set(envFileFlag.Name, s.file())
 }
 
 // loadEnv puts a file's variables into the environment, where op-node's flags look for them.

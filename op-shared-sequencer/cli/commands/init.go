@@ -32,6 +32,7 @@ func (a *app) initCommand() *cli.Command {
 			&cli.PathFlag{Name: "op-reth", Usage: "Path of an op-reth that you have installed. Chains without --engine get it instead of op-geth, with its flags in op-reth-<chain>.sh.", TakesFile: true},
 			&cli.StringSliceFlag{Name: "engine-jwt-secret", Usage: "JWT secret of such a client, as <chain>=<file>."},
 			&cli.StringSliceFlag{Name: "engine-public", Usage: "Public RPC of such a client, as <chain>=<URL>, if it is not this project's op-geth."},
+			&cli.StringSliceFlag{Name: "engine-enode", Usage: "Where the other operators' clients reach such a client to share mempools, as <chain>=<enode>. It goes on the card."},
 			&cli.Uint64Flag{Name: "port-offset", Usage: "Added to every default port. Use 100, 200, … for further operators on one machine."},
 			&cli.StringSliceFlag{Name: "listen", Usage: "Moves or enables a listener, as <name>=<IP address>:<port>, or with one of the two. Names: " + strings.Join(setup.ListenerNames(), ", ") + "."},
 			&cli.BoolFlag{Name: "gateway", Usage: "Serve the chains' Ethereum RPCs at /eth/<chain ID> of the sharedseq RPC."},
@@ -40,13 +41,14 @@ func (a *app) initCommand() *cli.Command {
 			&cli.BoolFlag{Name: "encrypted-bundles", Usage: "Accept encrypted bundles as a solo operator. A set goes by its parameter bundles.encrypted: init adds that to the genesis command that it prints, and a running set changes it with operators propose params."},
 			&cli.StringFlag{Name: protocol.SyncChains, Usage: "Chains whose contracts may call each other synchronously, as 901,902. A set agrees on them."},
 			&cli.StringFlag{Name: "host", Usage: "Name or IP address at which other operators reach this one. Without it, the operator sequences alone."},
-			&cli.BoolFlag{Name: "follower", Usage: "Set up a chain owner's follower instead of an operator. It needs --operators, the operators' cards, and your chain's p2p-<chain>.key in --from."},
+			&cli.BoolFlag{Name: "hand-over", Usage: "With --host, at a solo operator that runs: the new set takes its chains over. Nodes that are given its card stand by until then."},
+			&cli.BoolFlag{Name: "follower", Usage: "Set up a chain owner's follower instead of an operator. It needs your chain's p2p-<chain>.key in --from."},
 			&cli.StringSliceFlag{Name: "forward-to", Usage: "With --follower: an operator's gateway or client, to which a chain's client forwards transactions, as <chain>=<URL>."},
 			&cli.PathFlag{Name: "forward-ca", Usage: "PEM file with the certificates to trust at --forward-to, such as the tls.crt of the operator's init --tls.", TakesFile: true},
 			&cli.BoolFlag{Name: "sentry", Usage: "Set up a sentry instead of an operator. It needs --host."},
 			&cli.StringSliceFlag{Name: "behind", Usage: "Instead of --host: the card of a sentry (repeatable). The operator then connects only to these.", TakesFile: true},
 			&cli.StringSliceFlag{Name: "tls", Usage: "Serve TLS, for these host names or IP addresses. Makes a self-signed tls.crt and tls.key, unless they exist."},
-			&cli.PathFlag{Name: "operators", Usage: "Genesis file of the set. Without it, --host only makes keys, and card.json for the others.", TakesFile: true},
+			&cli.PathFlag{Name: "operators", Usage: "Genesis file of the set. Without it, --host and --follower only make keys, and card.json for the others.", TakesFile: true},
 			&cli.StringSliceFlag{Name: "peer", Usage: "The card.json of another operator, a follower or a sentry (repeatable). Cards can also be arguments.", TakesFile: true},
 			&cli.PathFlag{Name: passwordFlag.Name, Usage: "With --host or --follower: file whose first line is the password of the keys. Default: a random one.", TakesFile: true},
 			&cli.PathFlag{Name: "signers", Usage: "JSON file that names the remote signers of some keys: operator, consensus, relayer, prover, p2p-<chain>.", TakesFile: true},
@@ -77,7 +79,7 @@ func (a *app) initOperator(c *cli.Context) error {
 	plan, err := setup.Answers{
 		L1: c.String("l1"), Beacon: c.String("l1-beacon"), From: c.Path("from"), Chains: strings.Join(c.StringSlice("chains"), ","),
 		Engines: c.StringSlice("engine"), JWTs: c.StringSlice("engine-jwt-secret"), Public: c.StringSlice("engine-public"),
-		Sentry: c.Bool("sentry"), Behind: c.StringSlice("behind"),
+		Enodes: c.StringSlice("engine-enode"), Sentry: c.Bool("sentry"), Behind: c.StringSlice("behind"),
 		Follower: c.Bool("follower"), Host: c.String("host"), Operators: c.Path("operators"), Peers: append(c.StringSlice("peer"), cards...), Ask: a.asker(c.Context),
 	}.Plan()
 	if err != nil {
@@ -102,7 +104,11 @@ func (a *app) initOperator(c *cli.Context) error {
 	if plan.SyncChains, err = protocol.ParseChainList(c.String(protocol.SyncChains)); err != nil {
 		return usageError("--%s: %w", protocol.SyncChains, err)
 	}
+	if c.Bool("hand-over") && (plan.Set == nil || plan.Set.Host == "" || plan.Set.Sentry) {
+		return usageError("--hand-over: it is for the operator that sequences now: expected --host too, at which the others reach it")
+	}
 	if plan.Set != nil {
+		plan.Set.HandOver = c.Bool("hand-over")
 		plan.Set.Cost = keyfile.Standard
 		if c.Bool(lightFlag.Name) {
 			plan.Set.Cost = keyfile.Light
@@ -120,7 +126,7 @@ func (a *app) initOperator(c *cli.Context) error {
 }
 
 // keyedFlags have values of the form <key>=<value>, which are recalled one by one.
-var keyedFlags = []string{"listen", "engine", "engine-jwt-secret", "engine-public", "forward-to"}
+var keyedFlags = []string{"listen", "engine", "engine-jwt-secret", "engine-public", "engine-enode", "forward-to"}
 
 // recallFlags completes a command line with the flags of the last run, and says whether it did. A complete one means
 // the same on every machine, as scripts expect.

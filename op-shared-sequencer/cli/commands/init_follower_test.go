@@ -19,15 +19,19 @@ func TestInitFollower(t *testing.T) {
 	require.NotContains(t, out, "gossip is off")
 	require.NotContains(t, accepted(t, operator), "OP_NODE_SHARED_SEQUENCER_GOSSIP_KEY_FILE")
 
-	initIn(t, follower, "--follower").fails(t, ExitUsage, "expected --operators")
+	initIn(t, follower, "--follower", "--peer", card).fails(t, ExitUsage, "expected --operators")
 	initIn(t, follower, "--follower", "--host", "localhost", "--operators", set, card).fails(t, ExitUsage, "no --host")
 	initIn(t, follower, "--follower", "--operators", set, card).fails(t, ExitFailed, "no p2p-<chain>.key")
 	require.NoError(t, os.WriteFile(filepath.Join(from, "p2p-130.key"), []byte(keyOf("11")), 0o600))
+	initIn(t, follower, "--follower", "--from", from).ok(t)
+	early := content(t, follower, "card.json")
+	require.NoFileExists(t, filepath.Join(follower, "op-node.env"), "nothing can start before there is a set")
 	args := []string{"--follower", "--from", from, "--operators", set}
 	initIn(t, follower, args...).fails(t, ExitFailed, "expected the cards")
 	initIn(t, operator, append(args, card)...).fails(t, ExitFailed, "is an operator's key")
 	entry := regexp.MustCompile(`follower:[0-9a-f]{40}`).FindString(initIn(t, follower, append(args, card)...).ok(t))
 	require.NotEmpty(t, entry)
+	require.Contains(t, early, entry, "the operators could have its card before the genesis file")
 
 	env := accepted(t, follower)
 	require.Equal(t, "true", env["OP_NODE_SHARED_SEQUENCER_FOLLOWER"])

@@ -149,5 +149,9 @@ func (c *checker) operator(cc *cli.Context, s *config.SharedSequencer, address c
 			return
 		}
 	}
-	c.warn("--%s: %s is not an operator in %s: this node follows until the set takes it in", flags.OperatorKeyFile.Name, address, file)
+	report := c.hindersSet
+	if c.standby != nil && c.standby.first { // it may leave the chains to others
+		report = c.warn
+	}
+	report("--%s: %s is not an operator in %s: this node follows until the set takes it in", flags.OperatorKeyFile.Name, address, file)
 }

@@ -61,14 +61,15 @@ func (c *checker) history(ctx context.Context, n *opnodeconfig.Config, at config
 	if err == nil {
 		_, err = e.Receipts(ctx, block.Hash)
 	}
+	mayLag := read.IsZero() || c.standby != nil // a replica does not keep its index up to date
 	switch {
 	case errors.Is(err, engine.ErrPruned) && active:
 		c.wrong("chain %s: op-node cannot read its messages from block %d on: %s: run op-node read-messages --from with a node that has not", r.L2ChainID, number, err)
 	case err != nil:
 		// Before Lagoon there are no messages yet, and another error may pass.
 		c.add(Finding{Warning: !active || !errors.Is(err, engine.ErrNotFound)}, "chain %s: op-node cannot read its messages from block %d on: %s", r.L2ChainID, number, err)
-	case active && read.IsZero() && head.Number-number > manyBlocks:
-		c.warn("chain %s: op-node has the messages of %d blocks to read, and refuses them meanwhile: run op-node read-messages before the old sequencer stops",
+	case active && mayLag && head.Number-number > manyBlocks:
+		c.hindersSet("chain %s: op-node has the messages of %d blocks to read, and refuses them meanwhile: run op-node read-messages before the old sequencer stops",
 			r.L2ChainID, head.Number-number)
 	}
 }

@@ -43,17 +43,22 @@ func (c *checker) ports(cfg *config.Config) {
 			continue
 		}
 		taken[l.port] = l.flag
-		address := net.JoinHostPort(l.host, strconv.Itoa(l.port))
-		probe, err := net.Listen("tcp", address)
-		if err != nil {
-			if op, ok := errors.AsType[*net.OpError](err); ok {
-				err = op.Err
-			}
-			c.wrong("--%s: cannot listen on %s: %s. Does op-node run already?", l.flag, address, err)
-			continue
-		}
-		_ = probe.Close()
+		c.probe(l, "Does op-node run already?")
 	}
+}
+
+// probe checks that a port is free.
+func (c *checker) probe(l listener, advice string) {
+	address := net.JoinHostPort(l.host, strconv.Itoa(l.port))
+	probe, err := net.Listen("tcp", address)
+	if err == nil {
+		_ = probe.Close()
+		return
+	}
+	if op, ok := errors.AsType[*net.OpError](err); ok {
+		err = op.Err
+	}
+	c.wrong("--%s: cannot listen on %s: %s. %s", l.flag, address, err, advice)
 }
 
 func listeners(cfg *config.Config) []listener {

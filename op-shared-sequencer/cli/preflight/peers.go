@@ -55,13 +55,16 @@ func (c *checker) peers(ctx context.Context, cfg *config.Config) {
 	for _, p := range others {
 		c.compare(&p, expected)
 	}
+	if c.standby != nil && c.opts.Online {
+		c.beforeHandover(ctx, cfg, expected)
+	}
 }
 
 func (c *checker) compare(p *peer, expected protocol.Settings) {
 	differing := p.Settings.Differing(expected)
 	for _, d := range differing {
 		own, _ := expected.Get(d.Name)
-		c.warn("operator %s has %s=%s, expected %s: all operators need the same, or they refuse each other's subblocks", p.name, d.Name, d.Value, own)
+		c.hindersSet("operator %s has %s=%s, expected %s: all operators need the same, or they refuse each other's subblocks", p.name, d.Name, d.Value, own)
 	}
 	switch runs := overview.Release(p.Program, p.Newest); {
 	case p.Newest != protocol.Highest():
@@ -73,7 +76,7 @@ func (c *checker) compare(p *peer, expected protocol.Settings) {
 
 // askPeers returns the other operators, and the parameters in force if they can be told.
 func (c *checker) askPeers(ctx context.Context, s *config.SharedSequencer) ([]peer, protocol.Settings) {
-	if !c.opts.Online {
+	if !c.opts.Online || c.standby != nil {
 		return nil, nil
 	}
 	if others, inForce, runs := c.askOwnNode(ctx, s); runs {
@@ -91,15 +94,19 @@ func (c *checker) askPeers(ctx context.Context, s *config.SharedSequencer) ([]pe
 	return others, nil
 }
 
+// reachable is where this machine reaches one of its listeners.
+func reachable(host string) string {
+	if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
+		return "localhost"
+	}
+	return host
+}
+
 // askOwnNode asks this operator's op-node, if that runs. Its peers would not accept a second connection in its name.
 func (c *checker) askOwnNode(ctx context.Context, s *config.SharedSequencer) (others []peer, inForce protocol.Settings, runs bool) {
 	ctx, cancel := context.WithTimeout(ctx, c.opts.Timeout)
 	defer cancel()
-	host := s.RPC.ListenAddr
-	if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
-		host = "localhost"
-	}
-	node, err := client.Dial(ctx, "http://"+net.JoinHostPort(host, strconv.Itoa(s.RPC.ListenPort)))
+	node, err := client.Dial(ctx, "http://"+net.JoinHostPort(reachable(s.RPC.ListenAddr), strconv.Itoa(s.RPC.ListenPort)))
 	if err != nil {
 		return nil, nil, false
 	}

@@ -91,6 +91,8 @@ type checker struct {
 	replacing []uint64
 	// bundleVerified says that one of the chains has crossed Lagoon with op-node's bundle.
 	bundleVerified bool
+	// standby is nil unless the node's set has yet to take its chains over.
+	standby *standby
 	// proofRisks is how many of the first findings are about fault proofs.
 	proofRisks int
 }
@@ -103,6 +105,11 @@ func (c *checker) add(f Finding, format string, args ...any) {
 func (c *checker) wrong(format string, args ...any) { c.add(Finding{}, format, args...) }
 func (c *checker) warn(format string, args ...any)  { c.add(Finding{Warning: true}, format, args...) }
 func (c *checker) fine(format string, args ...any)  { c.add(Finding{Fine: true}, format, args...) }
+
+// hindersSet is a warning, but an error before a hand-over, when the chains can still go on without the set.
+func (c *checker) hindersSet(format string, args ...any) {
+	c.add(Finding{Warning: c.standby == nil, Starts: c.standby != nil}, format, args...)
+}
 
 // unchecked names what the check could not verify, and how the operator can. It never changes an exit code.
 func (c *checker) unchecked(format string, args ...any) {
@@ -152,6 +159,7 @@ func (c *checker) read(cc *cli.Context, chains []uint64) error {
 		if cc.Path(flags.DataDir.Name) == "" {
 			cfg.SharedSequencer.DataDir = filepath.Join(dataDir, "shared-sequencer")
 		}
+		c.findStandby(&cfg.SharedSequencer)
 		c.agreement(cc, &cfg.SharedSequencer)
 		c.follower(cfg)
 		c.secrets(cc)

@@ -310,7 +310,7 @@ func TestEveryCheckCanFail(t *testing.T) {
 			said = append(said, got[i])
 		})
 	}
-	findings.RequireAll(t, said, ".", "wrong", "warn", "unchecked", "add", "proofRisk", "Riskf")
+	findings.RequireAll(t, said, ".", "wrong", "warn", "hindersSet", "unchecked", "add", "proofRisk", "Riskf")
 	findings.RequireAll(t, said, "../../../op-node/config/risks.go", "add")
 	findings.RequireAll(t, said, "../../../internal/superchain/upgrades", "Riskf")
 }

@@ -64,7 +64,7 @@ func (r *run) addMember() error {
 	}
 	r.card = &card.Card{Address: address, ConsensusKey: keys.ConsensusKey}
 	r.card.Peer = keys.NodeID + "@" + net.JoinHostPort(r.Set.Host, r.consensusPort())
-	if err := r.addEnodes(); err != nil {
+	if err := inOrder(r.addEnodes, r.addGossip); err != nil {
 		return err
 	}
 	if r.hidden() {
@@ -89,8 +89,15 @@ func (r *run) enode(i int, c Chain, key *ecdsa.PrivateKey) string {
 
 // addEnodes puts the clients' addresses for devp2p on the card.
 func (r *run) addEnodes() (err error) {
-	r.card.Enodes, err = r.addClientKeys()
-	return err
+	if r.card.Enodes, err = r.addClientKeys(); err != nil || !r.sharesPools() {
+		return err
+	}
+	for _, c := range r.Chains {
+		if c.Enode != "" {
+			r.card.Enodes[c.ID] = c.Enode
+		}
+	}
+	return nil
 }
 
 // noteEnodes tells them to a solo operator, who has no card.
@@ -143,12 +150,8 @@ func (r *run) addPeers() error {
 		return err
 	}
 	text += strings.Join(append(entries, ""), "\n")
-	for _, p := range r.neighbours() {
-		for _, c := range r.Chains {
-			if r.sharesPools() && (c.Engine != "" || p.Enodes[c.ID] == "") {
-				r.note("chain %d: make your client and that of the operator at %s peers yourself, so that both have all transactions", c.ID, p.Endpoint())
-			}
-		}
+	if r.sharesPools() {
+		r.explainPools()
 	}
 	if more := r.nodeValue(flags.ConsensusPeers.Name); more != "" {
 		r.warn("%s also admits %s: remove those that have left", r.config(nodeFile), more)
@@ -157,6 +160,20 @@ func (r *run) addPeers() error {
 		r.note("set %s has the ID %s, which must be the same at every operator", g.Set, g.ID())
 	}
 	return r.addText(peersFile, text, mergeLines)
+}
+
+// explainPools names the clients that init cannot connect.
+func (r *run) explainPools() {
+	for _, c := range r.Chains {
+		if enodes := r.enodes(c); c.Engine != "" && len(enodes) > 0 {
+			r.note("chain %d: make these static and trusted peers of your client, and turn its gossip of transactions on: %s", c.ID, strings.Join(enodes, ","))
+		}
+		for _, p := range r.neighbours() {
+			if p.Enodes[c.ID] == "" {
+				r.note("chain %d: make your client and that of the operator at %s peers yourself, so that both have all transactions. Its init --engine-enode would do that", c.ID, p.Endpoint())
+			}
+		}
+	}
 }
 
 func (r *run) writeCard() error {

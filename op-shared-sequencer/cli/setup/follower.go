@@ -56,7 +56,7 @@ func (r *run) addFollower() error {
 	switch {
 	case !r.gossips():
 		return fmt.Errorf("--follower: %s has no p2p-<chain>.key: expected the key of your chain's unsafeBlockSigner", r.From)
-	case len(r.peers) == 0:
+	case len(r.peers) == 0 && !r.exchanging():
 		return errors.New("--follower: expected the cards of the operators")
 	}
 	node, err := r.nodeID("--follower")

@@ -21,6 +21,19 @@ func (r *run) explainExchange(w io.Writer) {
 `, r.config(card.File), r.dirFlag())
 		return
 	}
+	if r.follows() {
+		r.printNotes(w)
+		fmt.Fprintf(w, `Next:
+1. Send %s to every operator. It has no secrets.
+2. Get their cards and operators.json, and write this follower's settings:
+     op-shared-sequencer init%s --operators operators.json cards/*.json
+`, r.config(card.File), r.dirFlag())
+		return
+	}
+	var force string
+	if exists(r.config(nodeFile)) {
+		force = " --force"
+	}
 	keys := r.keysInUse()
 	fmt.Fprintf(w, "The keys are in %s, their password is in %s.\n", keys.dir, keys.password)
 	r.printNotes(w)
@@ -31,7 +44,7 @@ Next:
      op-shared-sequencer genesis --set NAME --chains %s%s cards/*.json
 3. Write the settings. init remembers the other flags:
      op-shared-sequencer init%s --operators operators.json cards/*.json
-`, r.config(card.File), r.chainList(), r.paramFlags(), r.dirFlag())
+`, r.config(card.File), r.chainList(), r.paramFlags(), force+r.dirFlag())
 }
 
 // paramFlags are those of genesis that give a new set what this operator has asked for.
@@ -63,12 +76,7 @@ func (r *run) explainStart(w io.Writer) {
 		}
 		fmt.Fprintln(w)
 	}
-	if r.follows() {
-		r.printNotes(w)
-		r.explainFollower(w)
-		return
-	}
-	if r.Set != nil && !r.hidden() {
+	if r.Set != nil && !r.hidden() && !r.follows() {
 		fmt.Fprintf(w, "open only to the other operators: port %s", r.consensusPort())
 		for i, c := range r.ownEngines() {
 			fmt.Fprintf(w, ", %s", r.poolPort(i, c))
@@ -76,6 +84,14 @@ func (r *run) explainStart(w io.Writer) {
 		fmt.Fprintln(w)
 	}
 	r.printNotes(w)
+	if r.first != nil {
+		r.explainHandover(w)
+		return
+	}
+	if r.follows() {
+		r.explainFollower(w)
+		return
+	}
 	fmt.Fprintln(w, "\nNext, if no other sequencer runs these chains (else follow docs/adopting.md):")
 	for _, line := range r.startCommands() {
 		fmt.Fprintln(w, "  "+line)

@@ -14,6 +14,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/l1/endpoints"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/card"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 )
 
@@ -21,6 +22,7 @@ import (
 type Answers struct {
 	L1, Beacon, From, Chains string
 	Engines, JWTs, Public    []string // each <chain>=<value>
+	Enodes                   []string // likewise
 	Host, Operators          string
 	Peers                    []string
 	Follower, Sentry         bool
@@ -91,7 +93,8 @@ func (a Answers) engines(chains []Chain) error {
 	engines, err1 := byChain("engine", a.Engines, chains)
 	jwts, err2 := byChain("engine-jwt-secret", a.JWTs, chains)
 	public, err3 := byChain("engine-public", a.Public, chains)
-	if err := cmp.Or(err1, err2, err3); err != nil {
+	enodes, err4 := byChain("engine-enode", a.Enodes, chains)
+	if err := cmp.Or(err1, err2, err3, err4); err != nil {
 		return err
 	}
 	for i := range chains {
@@ -107,10 +110,27 @@ func (a Answers) engines(chains []Chain) error {
 		case jwts[c.ID] != "" || public[c.ID] != "":
 			err = errors.New("--engine-jwt-secret and --engine-public are for a client that runs: expected --engine too")
 		}
+		if err == nil {
+			err = c.setEnode(input.Unquote(enodes[c.ID]))
+		}
 		if err != nil {
 			return fmt.Errorf("chain %d: %w", c.ID, err)
 		}
 	}
+	return nil
+}
+
+func (c *Chain) setEnode(enode string) error {
+	switch {
+	case enode == "":
+		return nil
+	case c.Engine == "":
+		return errors.New("--engine-enode is for a client that runs: expected --engine too")
+	}
+	if err := card.CheckEnode(enode); err != nil {
+		return fmt.Errorf("--engine-enode: %w", err)
+	}
+	c.Enode = enode
 	return nil
 }
 
@@ -124,8 +144,8 @@ func (a Answers) set() (*Set, error) {
 		return nil, errors.New("--sentry: expected --host, at which the others reach this machine, and no --follower")
 	case a.Follower && a.Host != "":
 		return nil, errors.New("--follower: it dials the operators, and nobody dials it: expected no --host")
-	case a.Follower && a.Operators == "":
-		return nil, errors.New("--follower: expected --operators too, the genesis file of the set")
+	case len(a.Peers) > 0 && a.Operators == "":
+		return nil, errors.New("--peer: expected --operators too, the genesis file of the set")
 	case a.Follower:
 		return &Set{Follower: true, Genesis: a.Operators, Peers: a.Peers}, nil
 	}
@@ -133,8 +153,6 @@ func (a Answers) set() (*Set, error) {
 	switch {
 	case err != nil:
 		return nil, err
-	case len(a.Peers) > 0 && a.Operators == "":
-		return nil, errors.New("--peer: expected --operators too, the genesis file of the set")
 	case host == "" && a.Operators != "":
 		return nil, errors.New("--operators: expected --host too, at which the others reach this machine")
 	case host == "":

@@ -28,7 +28,7 @@ func TestQuestions(t *testing.T) {
 	require.Contains(t, prompts[1], "expected a URL")
 	require.Equal(t, Plan{
 		L1: "http://l1:8545", Beacon: "http://l1:5052", From: home, Set: &Set{Host: "me.example"},
-		Chains: []Chain{{ID: 901}, {1000, "http://reth:8551", filepath.Join(home, "my jwt"), "ws://reth:8546"}},
+		Chains: []Chain{{ID: 901}, {ID: 1000, Engine: "http://reth:8551", JWT: filepath.Join(home, "my jwt"), Public: "ws://reth:8546"}},
 	}, p)
 	_, err = a.Plan()
 	require.ErrorContains(t, err, "--l1: no answer")

@@ -101,6 +101,9 @@ func (r *run) flags() (s settings) {
 		if c.Public != "" {
 			s.set("engine-public", c.name("%d=")+c.Public)
 		}
+		if c.Enode != "" {
+			s.set("engine-enode", c.name("%d=")+c.Enode)
+		}
 	}
 	if r.Signers != "" && r.exchanging() { // later, the key files have them
 		s.set("signers", source(r.Signers, ""))
@@ -115,6 +118,9 @@ func (r *run) flags() (s settings) {
 		s.set("follower", true)
 	} else if r.Set != nil && !r.hidden() {
 		s.set("host", r.Set.Host)
+	}
+	if r.Set != nil && r.Set.HandOver {
+		s.set("hand-over", true)
 	}
 	if r.isSentry() {
 		s.set("sentry", true)

@@ -53,6 +53,7 @@ type Set struct {
 	Cost     keyfile.Cost
 	Follower bool     // it is no operator, but a chain owner's follower, and has no Host
 	Sentry   bool     // it is no operator, but stands in front of one
+	HandOver bool     // it sequences the chains alone, until the set takes them over
 	Behind   []string // files with the cards of its sentries; it then has no Host
 }
 
@@ -72,6 +73,7 @@ type run struct {
 	remote     map[string][]byte // references that take the place of new keys in the data
 	forward    map[uint64]string // ForwardTo by chain
 	sentries   []*card.Card      // its own
+	first      *card.Card        // of the solo operator whose chains the set has yet to take over, or nil
 }
 
 // Run carries out a plan, and says what to do next. It writes settings only if op-node accepts them, and keeps the
@@ -81,7 +83,7 @@ func Run(ctx context.Context, p Plan, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	if err := inOrder(r.findReth, r.readForwarding, r.addForwardCA, r.readSigners, r.readChains, r.readSet, r.readSentries, r.addCertificate, r.addNode, r.addRole); err != nil {
+	if err := inOrder(r.findReth, r.readForwarding, r.addForwardCA, r.readSigners, r.readChains, r.readSet, r.readSentries, r.findFirst, r.addCertificate, r.addNode, r.addRole); err != nil {
 		return err
 	}
 	if p.exchanging() {

@@ -11,6 +11,7 @@ import (
 	"github.com/ethereum/go-ethereum/log"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/owner"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/durable"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
@@ -24,7 +25,7 @@ func Fetch(ctx context.Context, dataDir string, cfg cometbft.FetchConfig) (_ *Po
 	if _, err := cometbft.ReadKeys(consensus); err != nil {
 		return nil, fmt.Errorf("%w. Expected the data directory of an operator, after `init` or `keys make`", err)
 	}
-	if err := checkOwner(consensus); err != nil {
+	if err := owner.Check(consensus); err != nil {
 		return nil, err
 	}
 	dir, err := durable.LockDir(durable.OS{}, dataDir) // from here on no node starts

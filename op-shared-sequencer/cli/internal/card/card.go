@@ -28,6 +28,9 @@ type Card struct {
 	Enodes       map[uint64]string      `json:"enodes,omitzero"` // of its op-geths, by chain
 	// Behind is set for an operator with sentries. Peer and Enodes are then those of the first.
 	Behind *Behind `json:"behind,omitempty"`
+	// Gossip is set for a solo operator whose chains the set will take over: by chain, where replicas get its blocks.
+	// An earlier init could not make a node stand by for that, so it is right that it refuses this card.
+	Gossip map[uint64]string `json:"gossip,omitempty"`
 }
 
 // Behind says how an operator is reached that only its sentries see.
@@ -55,6 +58,7 @@ var (
 	peerForm     = regexp.MustCompile(`^[0-9a-f]{40}@[\w.:\[\]-]+:\d+$`)
 	nodeForm     = regexp.MustCompile(`^[0-9a-f]{40}$`)
 	followerForm = regexp.MustCompile(`^follower:[0-9a-f]{40}$`)
+	gossipForm   = regexp.MustCompile(`^/(ip4|ip6|dns)/[\w.:-]+/tcp/\d+/p2p/\w+$`)
 	enodeForm    = regexp.MustCompile(`^enode://[0-9a-f]{128}@[\w.:\[\]-]+:\d+(\?discport=\d+)?$`)
 )
 
@@ -93,11 +97,24 @@ func decode(data []byte) (*Card, error) {
 		return nil, errors.New("behind has no node ID, or peer is not among its sentries")
 	}
 	for _, e := range c.Enodes {
-		if _, err := enode.ParseV4(e); err != nil || !enodeForm.MatchString(e) {
-			return nil, fmt.Errorf("%q is not enode://<key>@<host>:<port>", e)
+		if err := CheckEnode(e); err != nil {
+			return nil, err
+		}
+	}
+	for _, address := range c.Gossip {
+		if !gossipForm.MatchString(address) {
+			return nil, fmt.Errorf("%q is not /dns/<host>/tcp/<port>/p2p/<peer ID>", address)
 		}
 	}
 	return c, nil
+}
+
+// CheckEnode checks the address of a client.
+func CheckEnode(text string) error {
+	if _, err := enode.ParseV4(text); err != nil || !enodeForm.MatchString(text) {
+		return fmt.Errorf("%q is not enode://<key>@<host>:<port>", text)
+	}
+	return nil
 }
 
 // Endpoint is the host and port of Peer.

@@ -1,6 +1,6 @@
 //go:build unix
 
-package snapshot
+package owner
 
 import (
 	"fmt"
@@ -8,8 +8,8 @@ import (
 	"syscall"
 )
 
-// checkOwner fails if a directory is another user's, whose node could not read what this process writes.
-func checkOwner(dir string) error {
+// Check fails if a directory is another user's, whose node could not read what this process writes.
+func Check(dir string) error {
 	info, err := os.Stat(dir)
 	if err != nil {
 		return err

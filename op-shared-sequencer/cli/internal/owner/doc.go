@@ -1,0 +1,2 @@
+// Package owner keeps commands from writing files that a node could not read.
+package owner

@@ -1,5 +1,0 @@
-//go:build !unix
-
-package snapshot
-
-func checkOwner(string) error { return nil }
