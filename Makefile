@@ -134,6 +134,10 @@ demo: ## show atomic bundles and synchronous calls over two rollups, up to safe 
 build/demo: upstream # bin/devnet without its benchmarks and drills
 	@$(COMPILE) $(lastword $(filter -tags=%,$(GOFLAGS))),demo ./op-e2e/cmd/devnet
 
+.PHONY: rehearsal
+rehearsal: upstream contracts ## take two stock chains through docs/adopting.md, to a set with a challenger (PAUSE=1 waits before each command)
+	@ops/scripts/rehearsal.sh
+
 .PHONY: check
 check: upstream contracts ## before a commit: build, vet, lint what changed, quick tests (BASE=HEAD)
 	@ops/scripts/check.sh $(BASE)

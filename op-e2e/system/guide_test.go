@@ -28,13 +28,10 @@ type guideStep struct {
 	index   int
 }
 
-const (
-	keepClient = "With the client that the chain has"
-	becomeSet  = "From one operator to several"
-)
+const keepClient = "With the client that the chain has"
 
 var (
-	stepStrict         = guideStep{"Migrating an existing chain", 0}
+	stepStrict         = guideStep{"Our op-node's flags", 0}
 	stepReadMessages   = guideStep{"Reading the messages", 0}
 	stepReadHistory    = guideStep{keepClient, 0}
 	stepCheckConfig    = guideStep{keepClient, 1}
@@ -48,13 +45,25 @@ var (
 	stepFallBack       = guideStep{"Fall back to upstream's sequencer", 0}
 	stepCheckContracts = guideStep{"Share the contracts on L1", 0}
 	stepPrintMigration = guideStep{"Share the contracts on L1", 1}
-	stepLagoon         = guideStep{"Cross Lagoon", 0}
-	stepReplica        = guideStep{becomeSet, 0}
-	stepFollowerReads  = guideStep{becomeSet, 1}
-	stepStopFirst      = guideStep{becomeSet, 2}
-	stepMoveLedger     = guideStep{becomeSet, 3}
-	stepJoinSet        = guideStep{becomeSet, 4}
+	stepLagoon         = guideStep{"Cross Lagoon", 1}
 	stepLeaveSet       = guideStep{"Back to one operator", 0}
+)
+
+// The guide of the last release made a set with these commands, which have to keep working.
+var (
+	stepReplica       = guideStep{"released", 0}
+	stepFollowerReads = guideStep{"released", 1}
+	stepStopFirst     = guideStep{"released", 2}
+	stepMoveLedger    = guideStep{"released", 3}
+	stepJoinSet       = guideStep{"released", 4}
+
+	releasedSteps = map[guideStep]string{
+		stepReplica:       "op-node $FLAGS --shared-sequencer.enabled=false &",
+		stepFollowerReads: "op-node $FLAGS read-safe-heads --from 901=$FIRST/901 --from 902=$FIRST/902",
+		stepStopFirst:     "for chain in 901 902; do op-shared-sequencer admin --node-rpc $FIRST $chain admin_stopSequencer; done",
+		stepMoveLedger:    "mv $DATA_DIR/shared-sequencer/ledger $DATA_DIR/solo-ledger",
+		stepJoinSet:       "op-node $FLAGS --shared-sequencer.rotation cometbft $SET_FLAGS &",
+	}
 )
 
 func readGuide(t *testing.T) map[guideStep]string {
@@ -70,10 +79,22 @@ func readGuide(t *testing.T) map[guideStep]string {
 		steps[at] = m[2]
 		at.index++
 	}
-	require.ElementsMatch(t, []guideStep{
-		stepStrict, stepReadMessages, stepReadHistory, stepCheckConfig, stepStopOld, stepStart, stepStatus, stepConnect, stepStopOurs, stepHandBack, stepCompare,
-		stepFallBack, stepCheckContracts, stepPrintMigration, stepLagoon, stepReplica, stepFollowerReads, stepStopFirst, stepMoveLedger, stepJoinSet, stepLeaveSet,
-	}, slices.Collect(maps.Keys(steps)), "a test runs each block of the guide")
+	tested := map[guideStep]bool{{"Rehearse it", 0}: true}
+	for _, step := range append(rehearsed(t), stepStrict, stepFallBack, stepLagoon, stepLeaveSet) {
+		tested[step] = true
+	}
+	require.ElementsMatch(t, slices.Collect(maps.Keys(tested)), slices.Collect(maps.Keys(steps)), "a test runs each block of the guide")
+	maps.Copy(steps, releasedSteps)
+	return steps
+}
+
+// rehearsed are the blocks that the rehearsal runs.
+func rehearsed(t *testing.T) (steps []guideStep) {
+	script, err := os.ReadFile(filepath.Join(systemtest.Root(t), "ops", "scripts", "rehearsal.sh"))
+	require.NoError(t, err)
+	for _, m := range regexp.MustCompile(`'([A-Z][^':]*):(\d)'`).FindAllStringSubmatch(string(script), -1) {
+		steps = append(steps, guideStep{m[1], int(m[2][0] - '0')})
+	}
 	return steps
 }
 

@@ -41,9 +41,11 @@ func TestMigrationKeepsFaultProofs(t *testing.T) {
 	out.prove(d.propose(d.connected(first, chainA)))
 	out.isPaid()
 
-	s.say("the rehearsal's way to see the check of the history fail")
+	s.say("the check fails for an empty data directory, once the finalized block has passed the anchor")
 	proposing := d.connected(first, chainA)["op-proposer"] + " >>logs/proposer 2>&1 & proposer=$!\n"
-	shown := s.run(proposing+s.example("fault-proofs.md", "kill %op-proposer")+"wait $proposer || true", first.vars(chainA))
+	shown := s.run(proposing+`kill %op-proposer
+		until op-shared-sequencer check-config --online --ports=false -- $FLAGS --data-dir empty | grep 'lacks the safe heads'; do sleep 5; done
+		wait $proposer || true`, first.vars(chainA))
 	require.Regexp(t, `(?m)^error +chain 901: .* lacks the safe heads`, shown)
 }
 
@@ -76,7 +78,7 @@ func TestLifeOfAChain(t *testing.T) {
 
 	d.finalizesProposal()
 	s.kill(batcherOf(chainA))
-	s.follow(stepStopOurs, first.vars(chainA))
+	s.follow(stepStopOurs, first.vars(chainA).with("OP_SHARED_SEQUENCER_NODE_RPC", first.nodeURL()))
 	s.stop(first.name)
 	s.follow(stepHandBack, first.vars(chainA))
 	s.startOld(chainA)

@@ -45,9 +45,11 @@ var subjects = map[string]string{
 	"system/TestDependencySets":    "internal/messages",
 	"system/TestDevIsLikeUp":       "internal/dev",
 	"system/TestFollowedSet":       "docs/dependency-sets.md internal/messages",
+	"system/TestHandOver":          "internal/consensus/handover op-node/cmd op-shared-sequencer/cli",
 	"system/TestLifeOfAChain":      "docs/adopting.md internal/proofs op-node/service op-shared-sequencer/cli",
 	"system/TestMonitoring":        "ops/prometheus ops/grafana op-shared-sequencer/metrics",
 	"system/TestRecommendedLayout": "docs/layout.md op-shared-sequencer/cli",
+	"system/TestRehearsal":         "docs/adopting.md ops/scripts/rehearsal.sh",
 	"system/TestStockReplicas":     "go.mod ops/scripts/stock.sh op-node/gossipkey",
 	"system/TestMixedVersions": "ops/releases spec internal/consensus internal/wire op-shared-sequencer/ledger " +
 		"op-shared-sequencer/protocol op-shared-sequencer/rotation op-shared-sequencer/sequence",
