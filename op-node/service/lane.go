@@ -9,6 +9,7 @@ import (
 
 	"github.com/ethereum/go-ethereum/crypto"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/cadence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/durable"
@@ -21,10 +22,10 @@ import (
 )
 
 // openLane makes the lane of encrypted bundles. It is there also while they are off: the set may have started them.
-func (b *bundleStore) openLane(known func([]bundlepool.Sent) []bundlepool.Known, atRisk func(sequence.ChainID) error) (err error) {
+func (b *bundleStore) openLane(cadences cadence.Chains, known func([]bundlepool.Sent) []bundlepool.Known, atRisk func(sequence.ChainID) error) (err error) {
 	cfg := lane.Config{
 		Enabled: b.cfg.Encrypted, Chains: b.cfg.Chains, Bundles: b.pool, Known: known, Watcher: b.feed, Count: b.metrics.Envelope, Log: b.log,
-		AtRisk: atRisk,
+		AtRisk: atRisk, Cadences: cadences,
 	}
 	alone := b.cfg.Rotation == config.Solo
 	if !alone {

@@ -99,6 +99,9 @@ func (a *admission) check(b *sequence.Bundle) (*Entry, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := a.cfg.Cadences.Check(b.Chains()...); err != nil {
+		return nil, invalid(ErrUnknownChain, "%v", err)
+	}
 	if err := a.checkSets(e); err != nil {
 		return nil, err
 	}

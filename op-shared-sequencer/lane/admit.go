@@ -138,10 +138,15 @@ func (l *Lane) examine(s *State, entry *Entry) error {
 	if s.Resume > s.Now && sequence.Slot(e.Expiry) < s.Resume+2*s.Pace {
 		return fmt.Errorf("%w for %d s, because one held its chains and did not run: send it then, or with a later last slot", ErrOff, s.Resume-s.Now)
 	}
+	var chains []sequence.ChainID
 	for _, c := range e.Chains {
 		if !slices.Contains(l.cfg.Chains, sequence.ChainID(c)) {
 			return invalid(bundlepool.ErrUnknownChain, "%d, expected one of %v", c, l.cfg.Chains)
 		}
+		chains = append(chains, sequence.ChainID(c))
+	}
+	if err := l.cfg.Cadences.Check(chains...); err != nil {
+		return invalid(bundlepool.ErrUnknownChain, "%v", err)
 	}
 	if err := l.atRisk(e); err != nil {
 		return fmt.Errorf("%w for these chains now: %w", ErrOff, err)

@@ -11,6 +11,7 @@ import (
 	lru "github.com/hashicorp/golang-lru/v2"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/signers/keys"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/cadence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane/keygen"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
@@ -31,6 +32,8 @@ type Config struct {
 	// keeps its rules and gives shares. From protocol version 2 on, the agreed parameter takes its place.
 	Enabled bool
 	Chains  []sequence.ChainID
+	// Cadences say which chains have common slots. nil: all do.
+	Cadences cadence.Chains
 	// Bundles has the bundles that were executed.
 	Bundles interface {
 		Status(common.Hash) (bundlepool.Status, error)

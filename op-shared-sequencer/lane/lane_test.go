@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/cadence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/envelope"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
@@ -385,4 +386,16 @@ func FuzzDecoders(f *testing.F) {
 			_, _ = state.Next(lane.NewReader(), common.Hash{}, nil, &next)
 		}
 	})
+}
+
+func TestEnvelopeOverChainsThatNeverMeet(t *testing.T) {
+	var chains []uint64
+	s := keyed(t, 1, func(_ int, c *lane.Config) {
+		chains = []uint64{uint64(c.Chains[0]), uint64(c.Chains[1])}
+		c.Cadences = cadence.Chains{c.Chains[0]: {Genesis: 0, BlockTime: 2}, c.Chains[1]: {Genesis: 1, BlockTime: 2}}
+	})
+	h := lanetest.Header(s.state(), s.bundle())
+	h.Chains = chains
+	_, err := s.lanes[0].Add(lanetest.SealAs(s.state(), h, nil, key("one")))
+	require.ErrorContains(t, err, "never have a block in the same slot")
 }

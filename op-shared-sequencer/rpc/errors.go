@@ -8,6 +8,7 @@ import (
 	"github.com/ethereum/go-ethereum/common/hexutil"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 )
@@ -29,6 +30,7 @@ var poolCodes = []struct {
 	{bundlepool.ErrNotPending, CodeNotPending},
 	{lane.ErrOff, CodeUnavailable},
 	{ErrUnavailable, CodeUnavailable},
+	{engine.ErrUnavailable, CodeUnavailable},
 	{context.Canceled, CodeUnavailable},
 }
 

@@ -20,8 +20,20 @@ import (
 // waitingSimulations is how many may wait for each that runs.
 const waitingSimulations = 16
 
-// slotTries bounds how often one begins again, as a chain that catches up has many slots of its own.
+// slotTries bounds how often one begins again. Each time it has called one more chain.
 const slotTries = 8
+
+// maxSlotWait is how many seconds one waits for slots in all. With the time to run it, that is less than a server's time for an answer.
+const maxSlotWait = 20
+
+// betweenSlots is a Simulator's error for a bundle whose chains do not all have a block in the newest slot.
+type betweenSlots interface {
+	error
+	// Period is the number of seconds between two slots that have them all.
+	Period() uint64
+	// Await waits for such a slot, and returns how to run the bundle there. It returns nil if ctx ends first.
+	Await(ctx context.Context) func(context.Context) (*bundlepool.BundleResult, error)
+}
 
 func (a *API) simulate(ctx context.Context, b *sequence.Bundle) (*bundlepool.BundleResult, error) {
 	e, err := a.pool.Check(b)
@@ -40,24 +52,34 @@ func (a *API) simulate(ctx context.Context, b *sequence.Bundle) (*bundlepool.Bun
 	}
 	job.most = job.declared
 	// It waits for a slot with its chains outside its place, which others can use meanwhile.
-	waiting, cancel := context.WithTimeout(ctx, a.cfg.SimulationTime)
+	waiting, cancel := context.WithTimeout(ctx, maxSlotWait*time.Second+a.cfg.SimulationTime)
 	defer cancel()
+	run := func(ctx context.Context) (*bundlepool.BundleResult, error) { return a.simulator.Simulate(ctx, b) }
 	for try := 1; ; try++ {
-		var between interface{ NextSlot() <-chan struct{} }
+		var between betweenSlots
 		res, err := limited(ctx, a, job, func(ctx context.Context) (*bundlepool.BundleResult, error) {
-			res, err := a.simulator.Simulate(ctx, b)
+			res, err := run(ctx)
 			errors.As(err, &between)
 			return res, err
 		}, func(res *bundlepool.BundleResult) credit.Work { return used(e, res) })
-		if between == nil || try == slotTries {
+		if between == nil {
 			return res, err
 		}
-		select {
-		case <-between.NextSlot():
-		case <-waiting.Done():
-			return nil, err
+		if try < slotTries {
+			run = a.awaitSlot(waiting, between)
+		}
+		if try == slotTries || run == nil {
+			return nil, toRPC(fmt.Errorf("%w: %w; its chains should have a common slot every %d s, so try again", ErrUnavailable, between, between.Period()))
 		}
 	}
+}
+
+// awaitSlot returns nil once the common slot is overdue, as it is while a chain is down.
+func (a *API) awaitSlot(ctx context.Context, between betweenSlots) func(context.Context) (*bundlepool.BundleResult, error) {
+	period := time.Duration(min(between.Period(), maxSlotWait)) * time.Second
+	ctx, cancel := context.WithTimeout(ctx, period+a.cfg.SimulationTime)
+	defer cancel()
+	return between.Await(ctx)
 }
 
 // queryGas is what a query declares. Wallets name no gas, or far more than they need.

@@ -2,6 +2,7 @@ package sequencer
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -157,20 +158,37 @@ func TestSimulateAfterThePool(t *testing.T) {
 	})
 }
 
-func TestSimulationLearnsOfTheNextSlot(t *testing.T) {
+// Simulations begin throughout the period of blocks of 2 s and 5 s. Each runs in its chains' next slot, even if it gets its turn late.
+func TestSimulationWaitsForItsChains(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
-		w.b().rollup.BlockTime = 2
+		w.a().rollup.BlockTime, w.b().rollup.BlockTime = 2, 5
 		w.start()
-		w.run(6*time.Second + 500*time.Millisecond)
-		b := &sequence.Bundle{Expiry: w.now() + 20, Items: []sequence.BundleItem{item(w.b(), enginefake.Tx(accounts[0], chainB, 0))}}
-		_, err := w.seq.Simulate(bg, b)
-		require.ErrorIs(t, err, dryrun.ErrNoSlot)
-		for try := 0; err != nil; try++ {
-			var between interface{ NextSlot() <-chan struct{} }
-			require.ErrorAs(t, err, &between)
-			require.Less(t, try, 2)
-			<-between.NextSlot()
-			_, err = w.seq.Simulate(bg, b)
+		w.run(10*time.Second + 100*time.Millisecond)
+		onA, onB := item(w.a(), enginefake.Tx(accounts[0], chainA, 0)), item(w.b(), enginefake.Tx(accounts[0], chainB, 0))
+		for period, items := range map[uint64][]sequence.BundleItem{2: {onA}, 5: {onB}, 10: {onA, onB}} {
+			waited := 0
+			for i := range 20 {
+				w.run(time.Duration(i) * 500 * time.Millisecond)
+				began := time.Now()
+				res, err := w.seq.Simulate(bg, &sequence.Bundle{Expiry: w.now() + 40, Items: items})
+				var between interface {
+					Period() uint64
+					Await(context.Context) func(context.Context) (*bundlepool.BundleResult, error)
+				}
+				if errors.As(err, &between) {
+					waited++
+					require.ErrorIs(t, err, dryrun.ErrNoSlot)
+					require.Equal(t, period, between.Period())
+					run := between.Await(bg)
+					require.LessOrEqual(t, time.Since(began), time.Duration(period)*time.Second)
+					w.run(time.Duration(i%3) * time.Second)
+					res, err = run(bg)
+				}
+				require.NoError(t, err)
+				require.Nil(t, res.Failed)
+				require.Zero(t, (uint64(res.Slot)-w.genesis)%period)
+			}
+			require.True(t, waited > 0 || period == 2)
 		}
 	})
 }

@@ -142,7 +142,7 @@ func explainRefusal(refused error) error {
 }
 
 func (s *server) newestSealed() pinned.View {
-	return pinned.View{Chain: s.pinnedChain, Sets: s.Sets, Block: gethrpc.BlockNumberOrHashWithNumber(gethrpc.LatestBlockNumber)}
+	return pinned.View{Chain: s.pinnedChain, Sets: s.Sets, Cadences: s.Cadences, Block: gethrpc.BlockNumberOrHashWithNumber(gethrpc.LatestBlockNumber)}
 }
 
 // pin returns the state that a question names, or nil for the newest agreed one.

@@ -55,6 +55,9 @@ func (w *world) answer(ctx context.Context, q synccall.Query) (*synccall.Answer,
 		if err != nil {
 			return synccall.Place{}, err
 		}
+		if err := d.CheckMeeting(id, w.view.Cadences); err != nil {
+			return synccall.Place{}, err
+		}
 		d.Times[id] = b.header.Time
 		return synccall.Place{Chain: id, Number: b.header.Number.Uint64(), LogIndex: firstLog + b.keptLogs}, nil
 	}

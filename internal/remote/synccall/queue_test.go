@@ -18,6 +18,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-core/predeploys"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/walletqueue"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/cadence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
@@ -354,4 +355,21 @@ func TestQueueMessagesToAnotherSetAreNoFreeJunk(t *testing.T) {
 	require.False(t, m.within(2, m.around(chainA, usualOrder(1, app), m.light, 9)), "nor does one whose search the allowance covers")
 	m.spendAllowances()
 	m.getsIn(m.around(chainA, usualOrder(2, app), m.light, 9))
+}
+
+func TestCallsBetweenChainsThatNeverMeet(t *testing.T) {
+	m := newMarket(t, 1)
+	m.turn()
+	m.exec.Cadences()[chainA], m.exec.Cadences()[chainB] = cadence.Cadence{Genesis: 0, BlockTime: 2}, cadence.Cadence{Genesis: 1, BlockTime: 2}
+	const cause = "never have a block in the same slot"
+	write := usualOrder(0, counts)
+	call := object{"from": wallets[0].Addr, "to": write.signed(chainA).To(), "data": hexutil.Bytes(write.signed(chainA).Data())}
+	rpc := m.gateway.Client()
+	require.NoError(t, rpc.Call(nil, "eth_call", call, "latest"), "a read needs no slot")
+	require.ErrorContains(t, rpc.Call(nil, "eth_estimateGas", call), cause)
+	require.ErrorContains(t, rpc.Call(nil, "eth_estimateGas", call, "latest", object{wallets[1].Addr.Hex(): object{"balance": "0x1"}}), cause, "with overrides")
+	preview := must(m.simulate(chainA, inBlocks([]object{call}), "latest"))[0].Calls[0]
+	require.Zero(t, preview.Status, "its preview")
+	require.ErrorContains(t, m.send(write.signed(chainA)), cause)
+	require.False(t, m.within(2, m.around(chainA, write, m.light, 9)), "a leader makes no plan for one that an earlier release has taken")
 }

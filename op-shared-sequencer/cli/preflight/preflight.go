@@ -163,6 +163,7 @@ func (c *checker) read(cc *cli.Context, chains []uint64) error {
 		c.agreement(cc, &cfg.SharedSequencer)
 		c.follower(cfg)
 		c.secrets(cc)
+		c.cadences(cfg)
 	} else {
 		c.warn("--%s is not set: op-node will run as upstream's op-supernode", flags.Enabled.Name)
 	}
