@@ -360,7 +360,9 @@ func TestQueueMessagesToAnotherSetAreNoFreeJunk(t *testing.T) {
 func TestCallsBetweenChainsThatNeverMeet(t *testing.T) {
 	m := newMarket(t, 1)
 	m.turn()
-	m.exec.Cadences()[chainA], m.exec.Cadences()[chainB] = cadence.Cadence{Genesis: 0, BlockTime: 2}, cadence.Cadence{Genesis: 1, BlockTime: 2}
+	cadences := m.exec.Cadences()
+	cadences[sequence.ChainID(chainA)] = cadence.Cadence{Genesis: 0, BlockTime: 2}
+	cadences[sequence.ChainID(chainB)] = cadence.Cadence{Genesis: 1, BlockTime: 2}
 	const cause = "never have a block in the same slot"
 	write := usualOrder(0, counts)
 	call := object{"from": wallets[0].Addr, "to": write.signed(chainA).To(), "data": hexutil.Bytes(write.signed(chainA).Data())}
@@ -371,5 +373,7 @@ func TestCallsBetweenChainsThatNeverMeet(t *testing.T) {
 	preview := must(m.simulate(chainA, inBlocks([]object{call}), "latest"))[0].Calls[0]
 	require.Zero(t, preview.Status, "its preview")
 	require.ErrorContains(t, m.send(write.signed(chainA)), cause)
-	require.False(t, m.within(2, m.around(chainA, write, m.light, 9)), "a leader makes no plan for one that an earlier release has taken")
+	taken := m.around(chainA, write, m.light, 9) // as by the gateway of an earlier release
+	require.True(t, m.within(2, taken), "it does not wait for a common slot")
+	require.Zero(t, m.receipt(taken).Status)
 }
