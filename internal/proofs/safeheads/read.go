@@ -56,8 +56,12 @@ func (r *Reader) Read(ctx context.Context, from *Source) error {
 		return err
 	}
 	newest, err := r.newest(ctx, from)
+	onlyGenesis := err == nil && newest.SafeHead == r.Rollup.Genesis.L2
+	if (onlyGenesis || errors.Is(err, errEnd)) && from.isLightCL(ctx) {
+		return errLightCL
+	}
 	if errors.Is(err, errEnd) {
-		return errors.New("it has no safe head that L1 and this node's client have: expected a synced node of the same chain, and a synced client")
+		return errors.New("it has no safe head that L1 and this node's client have: expected a synced node of the same chain that is no Light CL, and a synced client")
 	}
 	if err != nil {
 		return err

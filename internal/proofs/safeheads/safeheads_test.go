@@ -274,3 +274,21 @@ func TestMistakesAreNamed(t *testing.T) {
 	_, err = n.dir.Import(t.Context(), n, canonical{})
 	require.ErrorContains(t, err, "is damaged")
 }
+
+func TestLightCLIsNoSource(t *testing.T) {
+	for name, genesisAt := range map[string][]uint64{"it began on a copy": nil, "it began at genesis": {1}} {
+		t.Run(name, func(t *testing.T) {
+			light := newNode(t)
+			for _, l1 := range genesisAt {
+				require.NoError(t, light.db.SafeHeadUpdated(ref(0), id(l1)))
+			}
+			light.safe = 20
+			require.NoError(t, light.db.SafeHeadUpdated(ref(light.safe), eth.BlockID{}))
+			require.ErrorIs(t, newNode(t).read(light.serve(t), 0), errLightCL)
+			require.NoError(t, light.db.Close())
+			require.ErrorIs(t, newNode(t).read(string(light.dir), 0), errLightCL)
+			light.open()
+		})
+	}
+	require.ErrorContains(t, newNode(t).read(newNode(t).serve(t), 0), "has no safe head", "an empty history tells nothing")
+}

@@ -27,6 +27,8 @@ const callTimeout = time.Minute
 // errEnd says that a source knows nothing older without a gap.
 var errEnd = errors.New("its history ends there")
 
+var errLightCL = errors.New("it is a Light CL (--l2.follow.source), which derives nothing and so is no source of safe heads: read from the node that it follows")
+
 // Source is another node's history of one chain.
 type Source struct {
 	name string
@@ -61,6 +63,12 @@ func (s *Source) Close() {
 	for _, end := range s.closers {
 		end()
 	}
+}
+
+// isLightCL recognises such a node by its records. It does not know which L1 block has made a head safe, and records a zero one.
+func (s *Source) isLightCL(ctx context.Context) bool {
+	record, err := s.recordAt(ctx, 0)
+	return err == nil && record.L1Block == eth.BlockID{}
 }
 
 func (s *Source) dial(ctx context.Context, address string, chain *rollup.Config) error {
@@ -145,7 +153,7 @@ func call(ctx context.Context, node *rpc.Client, result any, method string, args
 	case says(safedb.ErrGap), says(chain_container.ErrHistoryUnavailable):
 		return errEnd
 	case says(safedb.ErrNotEnabled):
-		return fmt.Errorf("%w: expected a node with --safedb.path, such as the one that serves op-challenger", safedb.ErrNotEnabled)
+		return fmt.Errorf("%w: expected a node with --safedb.path, such as the one that serves op-challenger, and no Light CL", safedb.ErrNotEnabled)
 	}
 	return fmt.Errorf("%s: %w", method, err)
 }
