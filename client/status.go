@@ -81,6 +81,8 @@ type ChainStatus struct {
 	Warnings []string `json:"warnings,omitempty"`
 	// Notes are advice for the chain's owner, such as a gas target that blocks have no time for. They are no fault of the node.
 	Notes []string `json:"notes,omitempty"`
+	// CustomGasToken says that gas is not paid in ether. Absent until the chain's client has told, and from older nodes.
+	CustomGasToken *bool `json:"customGasToken,omitempty"`
 }
 
 // Block names a block.

@@ -2,6 +2,7 @@
 //
 //   - room: who gets the gas and DA bytes of a full block, and at what tip. No I/O.
 //   - fees: what work needs, pays and costs. No I/O.
+//   - gastoken: which parameters take a custom gas token for ether. No I/O.
 //   - subsidy: how much ether operators may lose on carriers and relay steps. No I/O.
 //   - outlay: what a slot has drawn from that, by the results that this node has.
 //   - outcome: whether work that is priced is included, waits or has failed. No I/O.

@@ -69,6 +69,7 @@ func (s *statusSource) Status(context.Context) (*rpc.Status, error) {
 			ChainID: hexutil.Uint64(c.Chain), Ready: c.Reason.Ready(), Reason: c.Reason.String(),
 			Head: rpc.Block{Hash: c.Head.Hash, Number: hexutil.Uint64(c.Head.Number), Timestamp: hexutil.Uint64(c.Head.Time)},
 		}
+		st.CustomGasToken = s.upgrades.customGasToken(c.Chain)
 		st.Notes = append(s.subsidyNotes(c.Chain), s.messages.executor.Cadences().Advice(c.Chain)...)
 		if _, time, ok := s.records.ledger.Head(c.Chain); ok {
 			st.LastSlot = hexutil.Uint64(time)

@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -22,12 +23,13 @@ const (
 // upgradeWatch announces upgrades at which the operator would leave a chain. L1 and the execution clients
 // learn of them through their own releases.
 type upgradeWatch struct {
-	cfg      *config.Config
-	l1       func(context.Context) string // its URL
-	troubles *trouble.Book
-	log      log.Logger
-	said     map[string]string        // by source
-	unread   atomic.Pointer[[]string] // what the last comparison has left out
+	cfg       *config.Config
+	l1        func(context.Context) string // its URL
+	troubles  *trouble.Book
+	log       log.Logger
+	said      map[string]string        // by source
+	unread    atomic.Pointer[[]string] // what the last comparison has left out
+	gasTokens sync.Map                 // *bool by chain: whether it is a custom one
 }
 
 func newUpgradeWatch(cfg *config.Config, l1 func(context.Context) string, troubles *trouble.Book, l log.Logger) *upgradeWatch {
@@ -66,6 +68,7 @@ func (w *upgradeWatch) compare(ctx context.Context, now time.Time) {
 			} else {
 				unread = append(unread, "the forks of chain "+id.String()+"'s client")
 			}
+			w.readGasToken(ctx, id, at)
 			if !w.checkVaults(ctx, id.String(), at) {
 				unread = append(unread, "the fee vaults of chain "+id.String())
 			}

@@ -77,3 +77,23 @@ func TestOldFeeShareIsAnnounced(t *testing.T) {
 	require.Len(t, after(`"error":{"code":-32005,"message":"slow down"}`), 1)
 	require.Empty(t, after(`"error":{"code":3,"message":"execution reverted"}`))
 }
+
+func TestGasTokenIsUnknownUntilAClientTellsIt(t *testing.T) {
+	t.Parallel()
+	var answer atomic.Value
+	clients := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintf(w, `{"id":1,%s}`, answer.Load()) }))
+	defer clients.Close()
+	w := newUpgradeWatch(&config.Config{
+		SharedSequencer: config.SharedSequencer{Chains: []sequence.ChainID{901}, Engines: map[sequence.ChainID]config.Engine{901: {URL: clients.URL}}},
+	}, fixedURL(clients.URL), trouble.NewBook(time.Now), log.NewLogger(log.DiscardHandler()))
+	after := func(text string) *bool {
+		answer.Store(text)
+		w.compare(t.Context(), time.Now())
+		return w.customGasToken(901)
+	}
+	const busy = `"error":{"code":-32005,"message":"slow down"}`
+	require.Nil(t, after(busy))
+	require.Equal(t, new(false), after(`"error":{"code":3,"message":"execution reverted"}`), "its L1Block is older than custom gas tokens")
+	require.Equal(t, new(true), after(fmt.Sprintf(`"result":"0x%064d"`, 1)))
+	require.Equal(t, new(true), after(busy))
+}

@@ -207,6 +207,9 @@ func (a *app) approve(ctx context.Context, client *rpc.Client, setID common.Hash
 	if err := a.warnOfOrdering(ctx, client, change.Amendment.Params); err != nil {
 		return err
 	}
+	if err := a.warnOfGasTokens(ctx, client, change); err != nil {
+		return err
+	}
 	signed, err := operators.SignChangeWith(setID, change, key)
 	if err != nil {
 		return err

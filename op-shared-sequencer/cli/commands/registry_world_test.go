@@ -86,7 +86,7 @@ func newRegistryWorld(t *testing.T) *registryWorld {
 	w.l1 = testchain.New(t, types.GenesisAlloc{
 		w.owner.address: {Balance: rich}, w.holder.address: {Balance: rich}, safeAddress: {Balance: rich, Code: safeCode},
 		predeploys.DeterministicDeploymentProxyAddr: {Balance: new(big.Int), Code: create2},
-		configAddress: systemConfig(safeAddress), successorAddress: systemConfig(w.holder.address),
+		configAddress: systemConfig(safeAddress), successorAddress: systemConfig(w.holder.address), tokenConfigAddress: tokenConfig(w.holder.address),
 	})
 
 	server := gethrpc.NewServer()

@@ -47,6 +47,7 @@ func (c *checker) peers(ctx context.Context, cfg *config.Config) {
 	}
 	c.callsBetweenSets(optedIn)
 	c.routers(ctx, s, optedIn)
+	c.gasTokens(ctx, s, inForce)
 	expected := own.Expected(inForce)
 	for _, d := range own.Differing(expected) {
 		agreed, _ := expected.Get(d.Name)

@@ -188,6 +188,7 @@ func (c *checker) read(cc *cli.Context, chains []uint64) error {
 		optedIn := s.Params(protocol.Highest()).Synchronous()
 		c.callsBetweenSets(optedIn)
 		c.routers(cc.Context, s, optedIn)
+		c.gasTokens(cc.Context, s, nil)
 	}
 	return nil
 }

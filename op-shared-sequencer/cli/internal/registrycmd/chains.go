@@ -102,6 +102,9 @@ func share(r *run) (*plan, error) {
 	if err := r.connect(); err != nil {
 		return nil, err
 	}
+	if err := r.checkGasToken(); err != nil {
+		return nil, err
+	}
 	p := planOf()
 	factory, address, err := r.findShare(p, recipient, bps)
 	if err != nil {
@@ -120,6 +123,7 @@ On the chain, the owner of the L2 ProxyAdmin calls setWithdrawalNetwork(0), whic
   BaseFeeVault       %s
   L1FeeVault         %s
   OperatorFeeVault   %s
+Never do that on a chain with a custom gas token: its vaults could no longer pay out.
 Send both calls together, or use setWithdrawalRoute where the vault has it: a withdrawal in between goes to the old recipient's address on L1.
 Fees arrive when a vault's withdrawal is finalized on L1. The recipient gets its part with: op-shared-sequencer registry claim --payee %s`,
 		address, predeploys.SequencerFeeVaultAddr, predeploys.BaseFeeVaultAddr, predeploys.L1FeeVaultAddr, predeploys.OperatorFeeVaultAddr, recipient), nil

@@ -53,7 +53,7 @@ func New(env program.Env, readKey KeyReader, support Supporter) *cli.Command {
 			a.sending("list-chain", "name a chain's SystemConfig; once it is listed, only its owner can name another", chain+" <SystemConfig's address>", listChain, yesFlag),
 			a.sending("opt-in", "ask the set to sequence a chain (for the owner of its SystemConfig)", chain, setChain(true)),
 			a.sending("opt-out", "ask the set to stop sequencing a chain", chain, setChain(false)),
-			a.sending("share", "create or print the address that shares a chain's fees with the operators", "", share, recipientFlag, percentFlag, artifactsFlag),
+			a.sending("share", "create or print the address that shares a chain's fees with the operators", "", share, recipientFlag, percentFlag, shareChainFlag, artifactsFlag),
 			a.command("consent", "print an operator's consent to a holder, for join on another machine", "", printConsent, append([]cli.Flag{holderFlag}, operatorFlags...)...),
 			a.sending("join", "post an operator's bond; the sender becomes its holder", "", join, append([]cli.Flag{bondFlag, adoptFlag, consentFlag}, operatorFlags...)...),
 			a.sending("update", "add to an operator's bond, or change where its node is (for the holder)", operator, update, addFlag, movedFlag),
