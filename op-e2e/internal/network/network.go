@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"slices"
+	"strings"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/setup"
@@ -140,6 +141,8 @@ func (n *Network) setUp(ctx context.Context, h *Home, given, setFile string) (er
 	}
 	if len(m.Nodes) == 1 {
 		p.SyncChains = m.Params.SyncChains
+		// A node only moves its ports, and at a solo operator this one would be switched on.
+		p.Listen = slices.DeleteFunc(slices.Clone(p.Listen), func(l string) bool { return strings.HasPrefix(l, string(Pool)) })
 	} else {
 		p.Set = &setup.Set{Genesis: setFile, Follower: h.node.Follower, Cost: keyfile.Light}
 		if !h.node.Follower {
