@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	upstreamflags "github.com/ethereum-optimism/optimism/op-node/flags"
 	"github.com/ethereum-optimism/optimism/op-supernode/flags"
 	"github.com/stretchr/testify/require"
 	"github.com/urfave/cli/v2"
@@ -171,6 +172,7 @@ func programs(t *testing.T) map[string]func(string) bool {
 		"op-geth":             source(geth+"cmd/geth", geth+"cmd/utils", geth+"internal/debug"),
 		"devnet":              source("op-e2e/cmd/devnet", "internal/dev/command"),
 		"sharedseq-dev":       source("internal/dev/command"),
+		"a Light CL":          func(name string) bool { return name == upstreamflags.L2FollowSource.Name },
 		"op-batcher":          source(optimism+"op-batcher/flags", optimism+"op-service/txmgr"),
 		"op-challenger":       source(optimism+"op-challenger/flags", optimism+"op-service/txmgr"),
 		"op-proposer":         source(optimism+"op-proposer/flags", optimism+"op-service/txmgr"),
