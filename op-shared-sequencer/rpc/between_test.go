@@ -11,6 +11,7 @@ import (
 	"github.com/ethereum/go-ethereum/log"
 	"github.com/stretchr/testify/require"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/cadence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -65,7 +66,7 @@ func TestSimulationWaitsForAPeriod(t *testing.T) {
 					require.NoError(t, err)
 					return
 				}
-				require.Equal(t, CodeUnavailable, err.(*Error).Code)
+				require.Equal(t, CodeUnavailable, client.ErrorCode(err))
 				require.ErrorContains(t, err, fmt.Sprintf("a common slot every %d s", c.period))
 			})
 		})
