@@ -76,7 +76,8 @@ func TestHandOver(t *testing.T) {
 	s.passes("op1", last)
 	t.Log("the chains paused for", time.Since(stopped).Round(100*time.Millisecond))
 
-	s.passes("op3", last) // as a replica
+	s.passes("op3", s.heads("op1"))
+	require.Contains(t, s.fails("op-shared-sequencer status --dir op3"), "stands by", "the abandoned hand-over is of no use")
 	s.must("op-shared-sequencer take-over --dir op3 handover.json")
 	s.stop("batcher")
 	s.startAs("batcher", "devnet batcher --dir follower")
@@ -92,7 +93,7 @@ func TestHandOver(t *testing.T) {
 	s.stop("batcher", "follower", "op1", "op2", "op3")
 	before := s.heads("op0")
 	s.stop("op0")
-	s.must(layoutShell + "op-shared-sequencer init --dir op0 --force --from owner")
+	s.must(layoutShell + "op-shared-sequencer init --dir op0 --force --host ''")
 	s.startAs("op0", "env OP_NODE_SHARED_SEQUENCER_LEAVE_SET=true op-shared-sequencer run --dir op0")
 	s.passes("op0", before)
 	s.sendsBundle("op0")
@@ -113,7 +114,7 @@ func (s *site) beforeHandOver() {
 		for n in 1 2 3; do op-shared-sequencer init --dir op$n --host 127.0.0.1 --from chains --no-challenger; done
 		op-shared-sequencer init --dir follower --follower --from owner --no-challenger
 		op-shared-sequencer genesis --set ours --chains 901,902 */card.json
-		for node in op0 op1 op2 op3 follower; do op-shared-sequencer init --dir $node --force --operators operators.json */card.json; done`)
+		for node in op0 op1 op2 op3 follower; do op-shared-sequencer init --dir $node --force --take-over --operators operators.json */card.json; done`)
 }
 
 func (s *site) run(node string) { s.start("op-shared-sequencer run --dir " + node) }

@@ -199,24 +199,27 @@ func (s *standby) greet(ctx context.Context, caller string) handover.Greeting {
 
 // watch ends the process once the node may join the set.
 func (s *standby) watch(ctx context.Context) {
-	for pause := handover.PollInterval; clock.SystemClock.SleepCtx(ctx, pause) == nil; {
+	for clock.SystemClock.SleepCtx(ctx, handover.PollInterval) == nil {
 		h, err := s.ready(ctx)
+		if errors.Is(err, errNoHandover) {
+			continue
+		}
 		if err == nil {
 			s.log.Info("The chains are at the first operator's last blocks: joining the set")
 			s.reached.Store(h)
 			s.exit(errTakenOver)
 			return
 		}
+		if errors.Is(err, handover.ErrOutdated) { // or the node would join with it once a later hand-over has started the set
+			err = errors.Join(err, s.dir.Discard())
+		}
 		if before := *s.awaited.Swap(&err); before.Error() != err.Error() {
 			s.log.Warn("This node cannot join the set yet", "reason", err)
-			pause = handover.PollInterval
-		} else if h != nil { // it has asked its clients, and perhaps its peers
-			pause = min(2*pause, time.Second)
 		}
 	}
 }
 
-// ready returns the hand-over that the node has received, and why it may not join with it yet.
+// ready returns the hand-over with which the node may join, or why it may not.
 func (s *standby) ready(ctx context.Context) (*handover.Handover, error) {
 	h, err := s.dir.Received()
 	if h == nil {
@@ -224,7 +227,7 @@ func (s *standby) ready(ctx context.Context) (*handover.Handover, error) {
 	}
 	a := &s.set.Agreement
 	if err := h.Check(a.Operators); err != nil {
-		return h, fmt.Errorf("its hand-over does not fit: %w", err)
+		return nil, fmt.Errorf("its hand-over does not fit: %w", err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, askTime)
 	defer cancel()

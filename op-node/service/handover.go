@@ -24,7 +24,8 @@ func (sh *shared) deliveredHeads() handover.Blocks {
 	heads := handover.Blocks{}
 	for _, c := range sh.core.Status() {
 		agreed, _, _ := sh.records.ledger.Head(c.Chain)
-		if c.Head.ID() != agreed || !c.Reason.Ready() {
+		sealDeferred := sh.records.ledger.Builds(c.Chain, agreed.Hash) // its last block is confirmed, and not made yet
+		if c.Head.ID() != agreed || sealDeferred || !c.Reason.Ready() {
 			return nil
 		}
 		heads[c.Chain] = handover.Block{Number: c.Head.Number, Hash: c.Head.Hash, Time: c.Head.Time}

@@ -348,6 +348,7 @@ done
 
 choose_chain 901
 step 'Set up our op-node:0'
+step 'Set up our op-node:1'
 migrate 901
 roll_back
 migrate 901

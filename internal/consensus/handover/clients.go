@@ -2,6 +2,7 @@ package handover
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -80,6 +81,9 @@ func (c Clients) Position(ctx context.Context, chain sequence.ChainID, b Block) 
 	return Beyond, nil
 }
 
+// ErrOutdated is among the errors of Awaited.
+var ErrOutdated = errors.New("and no peer runs the set, so the first operator may have abandoned this hand-over: run take-over again, with its newest")
+
 // Awaited says why a node with these clients may not join the set yet. It returns nil if it may.
 //
 // Later blocks are the set's if a peer runs it already. Otherwise the first operator may have abandoned this hand-over.
@@ -94,9 +98,9 @@ func (c Clients) Awaited(ctx context.Context, h *Handover, setRuns func() bool) 
 		case at == Before:
 			return fmt.Errorf("chain %s: block %d has not arrived yet, by gossip or in a batch", chain, last.Number)
 		case at == Apart:
-			return fmt.Errorf("chain %s: its client has another block %d than %s: after a reorg of L1, abandon this hand-over and make a new one", chain, last.Number, last.Hash)
+			return fmt.Errorf("chain %s: its client has another block %d than %s: after a reorg of L1, the first operator runs hand-over --abandon --force, and hands over again", chain, last.Number, last.Hash)
 		case at == Beyond:
-			later = fmt.Errorf("chain %s has gone on after block %d, and no peer runs the set: ask the first operator whether it has abandoned this hand-over", chain, last.Number)
+			later = fmt.Errorf("chain %s has gone on after block %d, %w", chain, last.Number, ErrOutdated)
 		}
 	}
 	if later != nil && !setRuns() {

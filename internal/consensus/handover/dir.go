@@ -82,8 +82,8 @@ func (d Dir) StopRequested() (bool, error) {
 	return asked != nil, err
 }
 
-// Withdraw lets the node sequence alone again. Nobody must have its last blocks.
-func (d Dir) Withdraw() error { return d.remove(stopFile) }
+// Withdraw lets the node sequence alone again. No node must go on from its last blocks.
+func (d Dir) Withdraw() error { return d.remove(receivedFile, stopFile) }
 
 // Last returns the blocks after which the node has stopped. They are nil until it has answered the standing request.
 func (d Dir) Last() (Blocks, error) {
@@ -103,6 +103,9 @@ func (d Dir) Receive(h *Handover) error { return d.write(receivedFile, h) }
 
 // Received is nil until then.
 func (d Dir) Received() (*Handover, error) { return read[Handover](d, receivedFile) }
+
+// Discard forgets a Handover that is out of date.
+func (d Dir) Discard() error { return d.remove(receivedFile) }
 
 // Begin makes the node a part of the set, from its next start on. It must not have its ledger open.
 // A set begins with an empty ledger, so the node's own is kept under another name.

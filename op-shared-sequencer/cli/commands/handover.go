@@ -30,7 +30,7 @@ import (
 
 var (
 	abandonFlag    = &cli.BoolFlag{Name: "abandon", Usage: "Sequence alone again. Only if you have given the hand-over to nobody."}
-	regardlessFlag = &cli.BoolFlag{Name: "force", Usage: "Go on in spite of errors of the check. With --abandon: also if a peer does not answer."}
+	regardlessFlag = &cli.BoolFlag{Name: "force", Usage: "Go on in spite of errors of the check. With --abandon: unless a node has joined the set."}
 )
 
 // stopPatience is how long op-node may take to end its open slot.
@@ -173,13 +173,19 @@ func (n *switchingNode) awaitStop(ctx context.Context) (*handover.Handover, erro
 
 // abandon refuses if a node may have the hand-over: with it, a quorum would go on beside this operator.
 func (a *app) abandon(c *cli.Context, n *switchingNode) error {
-	const wayBack = "so the set may have begun: finish the switch, and then see \"Back to one operator\" in docs/adopting.md"
+	const (
+		wayBack = "finish the switch, and then see \"Back to one operator\" in docs/adopting.md"
+		orForce = wayBack + ". Add --force only if no quorum can begin with it"
+	)
 	received, err := n.dir.Received()
-	if err != nil {
+	sure := c.Bool(regardlessFlag.Name)
+	switch {
+	case err != nil:
 		return err
-	}
-	if received != nil || n.past == handover.Joined {
-		return errors.New("take-over has run here, " + wayBack)
+	case n.past == handover.Joined:
+		return errors.New("this node has joined the set: " + wayBack)
+	case received != nil && !sure:
+		return errors.New("take-over has run here: " + orForce)
 	}
 	peers, err := n.agreement.AllPeers()
 	if err != nil {
@@ -189,10 +195,13 @@ func (a *app) abandon(c *cli.Context, n *switchingNode) error {
 	defer cancel()
 	for _, r := range n.identity.Ask(ctx, n.agreement.Operators, peers) {
 		switch {
-		case r.Err != nil && !c.Bool(regardlessFlag.Name):
+		case r.RunsSet:
+			return fmt.Errorf("peer %s has joined the set: %s", r.Peer, wayBack)
+		case sure:
+		case r.Err != nil:
 			return fmt.Errorf("peer %s may have the hand-over, as it does not say otherwise (%w): add --force if you have given it to nobody", r.Peer, r.Err)
-		case r.RunsSet, r.Greeting != nil && r.Greeting.Received && !c.Bool(regardlessFlag.Name):
-			return fmt.Errorf("peer %s has the hand-over, %s", r.Peer, wayBack)
+		case r.Greeting.Received:
+			return fmt.Errorf("peer %s has the hand-over: %s", r.Peer, orForce)
 		}
 	}
 	if err := n.dir.Withdraw(); err != nil {

@@ -40,8 +40,9 @@ func (a *app) initCommand() *cli.Command {
 			&cli.BoolFlag{Name: "no-challenger", Usage: "No op-challenger or op-dispute-mon will ask this node, so it needs no history of safe heads."},
 			&cli.BoolFlag{Name: "encrypted-bundles", Usage: "Accept encrypted bundles as a solo operator. A set goes by its parameter bundles.encrypted: init adds that to the genesis command that it prints, and a running set changes it with operators propose params."},
 			&cli.StringFlag{Name: protocol.SyncChains, Usage: "Chains whose contracts may call each other synchronously, as 901,902. A set agrees on them."},
-			&cli.StringFlag{Name: "host", Usage: "Name or IP address at which other operators reach this one. Without it, the operator sequences alone."},
+			&cli.StringFlag{Name: "host", Usage: "Name or IP address at which other operators reach this one. Without it, or if it is empty, the operator sequences alone."},
 			&cli.BoolFlag{Name: "hand-over", Usage: "With --host, at a solo operator that runs: the new set takes its chains over. Nodes that are given its card stand by until then."},
+			&cli.BoolFlag{Name: "take-over", Usage: "With --operators: fail unless one of the cards is that of init --hand-over. Without that card, the node would not stand by."},
 			&cli.BoolFlag{Name: "follower", Usage: "Set up a chain owner's follower instead of an operator. It needs your chain's p2p-<chain>.key in --from."},
 			&cli.StringSliceFlag{Name: "forward-to", Usage: "With --follower: an operator's gateway or client, to which a chain's client forwards transactions, as <chain>=<URL>."},
 			&cli.PathFlag{Name: "forward-ca", Usage: "PEM file with the certificates to trust at --forward-to, such as the tls.crt of the operator's init --tls.", TakesFile: true},
@@ -107,7 +108,11 @@ func (a *app) initOperator(c *cli.Context) error {
 	if c.Bool("hand-over") && (plan.Set == nil || plan.Set.Host == "" || plan.Set.Sentry) {
 		return usageError("--hand-over: it is for the operator that sequences now: expected --host too, at which the others reach it")
 	}
+	if c.Bool("take-over") && c.Path("operators") == "" {
+		return usageError("--take-over: expected --operators too, and the cards")
+	}
 	if plan.Set != nil {
+		plan.Set.TakeOver = c.Bool("take-over")
 		plan.Set.HandOver = c.Bool("hand-over")
 		plan.Set.Cost = keyfile.Standard
 		if c.Bool(lightFlag.Name) {
@@ -148,7 +153,7 @@ func recallFlags(c *cli.Context) (bool, error) {
 			for _, given := range c.StringSlice(name) {
 				values = slices.DeleteFunc(values, func(v string) bool { return key(v) == key(given) })
 			}
-		} else if c.IsSet(name) || name == "host" && c.IsSet("behind") || name == "behind" && c.IsSet("host") {
+		} else if c.IsSet(name) || isReplaced(c, name) {
 			continue
 		}
 		for _, v := range values {
@@ -158,6 +163,20 @@ func recallFlags(c *cli.Context) (bool, error) {
 		}
 	}
 	return len(last) > 0, nil
+}
+
+// isReplaced says whether a flag of the last run contradicts one that is given now.
+func isReplaced(c *cli.Context, name string) bool {
+	alone := c.IsSet("host") && c.String("host") == "" && !c.IsSet("behind")
+	switch name {
+	case "host":
+		return c.IsSet("behind")
+	case "behind":
+		return c.IsSet("host")
+	case "operators", "hand-over":
+		return alone
+	}
+	return false
 }
 
 // asker asks for lines on the terminal. It is nil if there is none.

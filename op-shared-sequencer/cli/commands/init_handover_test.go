@@ -2,6 +2,7 @@ package commands
 
 import (
 	"encoding/json"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -63,7 +64,8 @@ func TestInitHandOver(t *testing.T) {
 	initIn(t, second, "--host", "127.0.0.2").ok(t)
 	set, cards := filepath.Join(t.TempDir(), "operators.json"), []string{filepath.Join(first, card.File), filepath.Join(second, card.File)}
 	run(t, "genesis", "--out", set, "--set", "ours", "--chains", "10,130", "a="+cards[0], "b="+cards[1]).ok(t)
-	join := append([]string{"--force", "--operators", set}, cards...)
+	join := append([]string{"--force", "--take-over", "--operators", set}, cards...)
+	again(second, "--take-over", "--operators", set, cards[1]).fails(t, ExitFailed, "no card is that of the operator that sequences now")
 	out := again(first, join...).ok(t)
 	require.Contains(t, out, "leave op-node running")
 	require.Regexp(t, "chain 130: make these static and trusted peers of your client.*@127.0.0.2:30304", out)
@@ -93,6 +95,15 @@ func TestInitHandOver(t *testing.T) {
 	at(first, func(t *testing.T) {
 		run(t, "hand-over", "--dir", first, "--abandon").fails(t, ExitFailed, "may have the hand-over")
 		run(t, "take-over", "--dir", first, file).fails(t, ExitFailed, "has not stopped after these blocks")
+
+		// After a reorg, no node can reach the blocks that were handed out.
+		data := handover.Dir(filepath.Join(first, "data", "node", "shared-sequencer"))
+		require.NoError(t, errors.Join(data.RequestStop(), data.Receive(h)))
+		run(t, "hand-over", "--dir", first, "--abandon").fails(t, ExitFailed, "take-over has run here")
+		require.Equal(t, ExitOK, run(t, "hand-over", "--dir", first, "--abandon", "--force").code)
+		stopped, err := data.StopRequested()
+		require.NoError(t, err)
+		require.False(t, stopped)
 	})
 	at(second, func(t *testing.T) {
 		run(t, "hand-over", "--dir", second).fails(t, ExitFailed, "not the first operator")
@@ -108,4 +119,7 @@ func TestInitHandOver(t *testing.T) {
 	}
 	require.NotContains(t, content(t, first, card.File), "gossip")
 	require.Equal(t, "true", accepted(t, second)["OP_SUPERNODE_DISABLE_P2P"])
+
+	again(first, "--force", "--host", "").ok(t)
+	require.Equal(t, solo, content(t, first, "op-node.env"), "back to one operator, with the clients that it had")
 }

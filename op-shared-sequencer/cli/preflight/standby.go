@@ -16,6 +16,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
 )
 
 // maxHeadDelay is how late a node's next block may be before a hand-over. The chains would pause while it catches up.
@@ -64,6 +65,9 @@ func (c *checker) beforeHandover(ctx context.Context, cfg *config.Config, expect
 	addresses, err := s.Agreement.AllPeers()
 	if err != nil {
 		return // the error is among those of the configuration
+	}
+	if s.Agreement.Lists(cometbft.FollowerPrefix) {
+		c.unchecked("the followers, which nobody dials: run this command at each of them")
 	}
 	absent := s.Agreement.Operators.Operators
 	if key := s.Agreement.Operator(); key != nil {

@@ -33,6 +33,7 @@ func init() {
 		"the newest blocks cannot be read":                func(s *setup) { s.standsBy() },
 		"chain 10: this node is at block 5, .* behind":    func(s *setup) { s.withClients().standsBy() },
 		"peer .* does not stand by: .*refused":            func(s *setup) { dead(s, strings.Repeat("cd", 20)) },
+		"not checked: the followers":                      func(s *setup) { s.standsBy(".consensus.peers=follower:" + firstNode) },
 		"not checked: the first operator":                 func(s *setup) { dead(s, firstNode) },
 		"warning: peer .* runs the set already":           func(s *setup) { s.standsBy(".consensus.peers=" + handovertest.Running(s.t, "test")) },
 		"no peer answers with the keys .* for bob":        func(s *setup) { s.besideBob(func(g *handover.Greeting) { g.ConsensusKey[0]++ }) },

@@ -55,6 +55,8 @@ func (r *run) findFirst() error {
 		return nil
 	case r.Set.HandOver && past != handover.SequencedAlone:
 		return fmt.Errorf("--hand-over: %s has no ledger of a solo operator: expected the --dir of the one that sequences now", r.dataInUse())
+	case first == nil && r.Set.TakeOver:
+		return errors.New("--take-over: no card is that of the operator that sequences now: expected the one that its init --hand-over writes")
 	case first != nil && (r.hidden() || r.isSentry()):
 		return errors.New("a sentry cannot stand by for a hand-over: add sentries after it, with the card that init --force then writes at the first operator")
 	case first == nil && past == handover.SequencedAlone && !r.Set.HandOver:
@@ -145,13 +147,17 @@ func (r *run) gossipID(c Chain) (peer.ID, error) {
 
 // explainHandover gives the steps of a node whose set takes running chains over.
 func (r *run) explainHandover(w io.Writer) {
+	program := "op-shared-sequencer"
+	if r.units != "" { // they write to op-node's data
+		program = "sudo -u " + serviceUser + " " + program
+	}
 	if !r.standsBy() {
 		fmt.Fprintf(w, `
 Next: leave op-node running. Once all other nodes stand by, these commands check them, stop the chains, and join the set:
-  op-shared-sequencer hand-over%s >handover.json   # then send this file to every node
-  op-shared-sequencer take-over%[1]s handover.json
+  %s hand-over%s >handover.json   # then send this file to every node
+  %[1]s take-over%[2]s - <handover.json
 Then restart op-node, and the clients that init has set up.
-`, r.dirFlag())
+`, program, r.dirFlag())
 		return
 	}
 	fmt.Fprintf(w, "\nNext: start the node. It stands by as a replica, while the operator at %s goes on sequencing:\n", r.first.Endpoint())
@@ -159,7 +165,7 @@ Then restart op-node, and the clients that init has set up.
 		fmt.Fprintln(w, "  "+line)
 	}
 	fmt.Fprintf(w, `Tell that operator when the first command passes. Run the second with the file that it then sends:
-  op-shared-sequencer check-config --online%s
-  op-shared-sequencer take-over%[1]s handover.json
-`, r.dirFlag())
+  %s check-config --online%s
+  %[1]s take-over%[2]s - <handover.json
+`, program, r.dirFlag())
 }

@@ -54,6 +54,7 @@ type Set struct {
 	Follower bool     // it is no operator, but a chain owner's follower, and has no Host
 	Sentry   bool     // it is no operator, but stands in front of one
 	HandOver bool     // it sequences the chains alone, until the set takes them over
+	TakeOver bool     // one of the cards has to be such an operator's
 	Behind   []string // files with the cards of its sentries; it then has no Host
 }
 
