@@ -7,7 +7,6 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-service/ctxinterrupt"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/service"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -23,7 +22,7 @@ func readMessagesCommand() *cli.Command {
 		UsageText: "op-node <its flags> read-messages [options]", Flags: []cli.Flag{readers, from},
 		Action: func(c *cli.Context) error {
 			l := newLogger(c.Lineage()[1])
-			cfg, err := config.FromCLI(c, l)
+			cfg, err := configBesideNode(c, l)
 			if err != nil {
 				return err
 			}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -65,6 +66,9 @@ func configBesideNode(c *cli.Context, l log.Logger) (*config.Config, error) {
 		return nil, err
 	}
 	cfg.Host.DataDir = dataDir
+	if below, moved := strings.CutPrefix(cfg.SharedSequencer.DataDir, tmp); moved {
+		cfg.SharedSequencer.DataDir = filepath.Join(dataDir, below)
+	}
 	return cfg, nil
 }
 

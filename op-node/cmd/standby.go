@@ -123,6 +123,9 @@ func (s *standby) introduce(cfg *config.Config, release string) error {
 }
 
 func (s *standby) Start(ctx context.Context) error {
+	if s.join(ctx) == nil { // as the first operator does after its restart, while the set waits for its turns
+		return nil
+	}
 	var running context.Context
 	running, s.end = context.WithCancel(context.WithoutCancel(ctx))
 	if err := s.holdPorts(); err != nil {
@@ -197,20 +200,16 @@ func (s *standby) greet(ctx context.Context, caller string) handover.Greeting {
 	return g
 }
 
-// watch ends the process once the node may join the set.
+// watch tries to join until it may, and keeps the reason why it may not.
 func (s *standby) watch(ctx context.Context) {
 	for clock.SystemClock.SleepCtx(ctx, handover.PollInterval) == nil {
-		h, err := s.ready(ctx)
-		if errors.Is(err, errNoHandover) {
-			continue
-		}
-		if err == nil {
-			s.log.Info("The chains are at the first operator's last blocks: joining the set")
-			s.reached.Store(h)
-			s.exit(errTakenOver)
+		err := s.join(ctx)
+		switch {
+		case err == nil:
 			return
-		}
-		if errors.Is(err, handover.ErrOutdated) { // or the node would join with it once a later hand-over has started the set
+		case errors.Is(err, errNoHandover):
+			continue
+		case errors.Is(err, handover.ErrOutdated): // or the node would join with it once a later hand-over has started the set
 			err = errors.Join(err, s.dir.Discard())
 		}
 		if before := *s.awaited.Swap(&err); before.Error() != err.Error() {
@@ -219,22 +218,29 @@ func (s *standby) watch(ctx context.Context) {
 	}
 }
 
-// ready returns the hand-over with which the node may join, or why it may not.
-func (s *standby) ready(ctx context.Context) (*handover.Handover, error) {
+// join ends the process, so that the next one is a part of the set. Otherwise it says what the node waits for.
+func (s *standby) join(ctx context.Context) error {
 	h, err := s.dir.Received()
 	if h == nil {
-		return nil, cmp.Or(err, errNoHandover)
+		return cmp.Or(err, errNoHandover)
 	}
 	a := &s.set.Agreement
 	if err := h.Check(a.Operators); err != nil {
-		return nil, fmt.Errorf("its hand-over does not fit: %w", err)
+		return fmt.Errorf("its hand-over does not fit: %w", err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, askTime)
 	defer cancel()
-	return h, s.clients.Awaited(ctx, h, func() bool {
+	setRuns := func() bool {
 		peers, _ := a.AllPeers() // without them, no peer is known to run the set
 		return handover.SetRuns(s.identity.Ask(ctx, a.Operators, peers))
-	})
+	}
+	if err := s.clients.Awaited(ctx, h, setRuns); err != nil {
+		return err
+	}
+	s.log.Info("The chains are at the first operator's last blocks: joining the set")
+	s.reached.Store(h)
+	s.exit(errTakenOver)
+	return nil
 }
 
 func (s *standby) Stop(ctx context.Context) error {

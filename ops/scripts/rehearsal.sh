@@ -90,24 +90,19 @@ step_start() {
 }
 
 stop() {
-  local name group
+  local name group groups=
   for name; do
-    for group in ${SERVICES[$name]:-}; do
-      kill -- "-$group" 2>/dev/null || true
-      wait "$group" 2>/dev/null || true
-      while kill -0 -- "-$group" 2>/dev/null && [ -n "$(ps -o stat= -g "$group" | grep -v Z)" ]; do sleep 0.1; done
-    done
+    groups+=" ${SERVICES[$name]:-}"
     unset "SERVICES[$name]"
+  done
+  for group in $groups; do kill -- "-$group" 2>/dev/null || true; done
+  for group in $groups; do
+    wait "$group" 2>/dev/null || true
+    while ps -eo pgid=,stat= | grep -qE "^ *$group +[^Z ]"; do sleep 0.1; done
   done
 }
 
-finish() {
-  local groups
-  groups=$(jobs -p)
-  for group in $groups; do kill -- "-$group" 2>/dev/null || true; done
-  wait 2>/dev/null
-}
-trap finish EXIT
+trap 'stop "${!SERVICES[@]}"' EXIT
 trap 'exit 130' INT TERM
 
 # Machines. Each is a directory, with ports of its own.
@@ -237,7 +232,8 @@ cross_lagoon() {
   say "Schedule Lagoon at the clients. The checkout's bundle, with other names of its steps, stands in for the release's"
   pause
   sed 's/"intent": "/&Rehearsed /' "$ROOT/build/upstream/optimism/op-core/nuts/bundles/lagoon_nut_bundle.json" >"$BUNDLE"
-  stop batcher-901 batcher-902 first geth-901 geth-902
+  stop batcher-901 batcher-902 first
+  stop geth-901 geth-902
   local lagoon=$(($(date +%s) + 20))
   schedule_lagoon $lagoon
   start_client 901
