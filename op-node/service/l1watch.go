@@ -92,7 +92,7 @@ func (w *l1Watch) look(now time.Time, seen *l1Seen) {
 	for _, c := range seen.chains {
 		if w.stalls(now, &c, seen.newest) {
 			found[l1Fault{trouble.Derivation, c.Chain.String()}] = fmt.Sprintf(
-				"derivation of chain %s does not keep up with L1, so its safe head lags here: check the L1 node and the beacon API, and search the log for \"temporary error\"", c.Chain)
+				"derivation of chain %s does not keep up with L1, so its safe head lags here: %s", c.Chain, w.derivationAdvice(c.Chain))
 		}
 	}
 	w.mu.Lock()
@@ -111,6 +111,18 @@ func (w *l1Watch) look(now time.Time, seen *l1Seen) {
 		} else if now.Sub(since) >= l1Patience && w.troubles.Report(f.kind, f.what, text) {
 			w.log.Warn("Trouble with L1", "reason", text)
 		}
+	}
+}
+
+func (w *l1Watch) derivationAdvice(chain sequence.ChainID) string {
+	const usual = `the L1 node and the beacon API, and search the log for "temporary error"`
+	switch n := w.cfg.Nodes[chain.ID()]; {
+	case !n.Rollup.AltDAEnabled():
+		return "check " + usual
+	case n.AltDA.DAServerURL == "":
+		return fmt.Sprintf("it has Alt-DA and no DA server: set --vn.%s.altda.da-server", chain)
+	default:
+		return "with Alt-DA it reads hours of batches again after a restart. If the safe head stands still, check the DA server, " + usual
 	}
 }
 

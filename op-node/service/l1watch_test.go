@@ -10,6 +10,7 @@ import (
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/stretchr/testify/require"
 
+	"github.com/ethereum-optimism/optimism/op-node/rollup"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/l1/endpoints"
@@ -59,6 +60,18 @@ func (w *watchedL1) after(d time.Duration) (troubles []string) {
 		troubles = append(troubles, string(t.Kind)+": "+t.Text())
 	}
 	return troubles
+}
+
+func TestDerivationTroubleNamesTheDAServer(t *testing.T) {
+	for server, want := range map[string]string{"": "set --vn.901.altda.da-server", "http://da": "check the DA server"} {
+		w := watchL1(t)
+		node := w.cfg.Nodes[eth.ChainIDFromUInt64(901)]
+		node.Rollup.AltDAConfig, node.AltDA.DAServerURL = new(rollup.AltDAConfig), server
+		w.chain.DerivedFrom.Number = 100
+		troubles := w.after(time.Minute)
+		require.Len(t, troubles, 1)
+		require.Contains(t, troubles[0], want)
+	}
 }
 
 func TestL1TroubleIsNamed(t *testing.T) {

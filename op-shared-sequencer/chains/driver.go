@@ -92,6 +92,7 @@ func (c *Chain) Factory() driver.SequencerFactory {
 func (c *Chain) Attach(p Parts) *Driver {
 	d := &Driver{chain: c, parts: p, L1: l1.NewView(c.env.L1, p.L1, c.Rollup.BlockTime)}
 	d.L1.Tip = p.L1Tip
+	d.state.forgetful = c.Rollup.AltDAEnabled()
 	c.attach(d)
 	return d
 }

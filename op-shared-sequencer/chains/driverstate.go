@@ -35,6 +35,12 @@ type driverState struct {
 	derivedFrom eth.BlockID // the L1 block that derivation reads
 	withoutL1   bool        // L1 does not answer
 
+	// reread is how many L1 blocks derivation has yet to read again because a reset took the safe head back. They say nothing of
+	// the batcher. Between resets it only shrinks, so a derivation that is stuck or slower than L1 gets no more time.
+	reread uint64
+	// forgetful says that the safe head falls back at every start, from where is not known. It does so with Alt-DA.
+	forgetful bool
+
 	notBefore  time.Time // back off until then
 	backoff    string    // why
 	maxSafeLag uint64    // in blocks, 0: no limit
@@ -51,6 +57,7 @@ func (s *driverState) observe(ev event.Event, now time.Time, blockTime time.Dura
 		s.resetting = true
 		return true
 	case opengine.EngineResetConfirmedEvent:
+		s.reread = s.fallen(x)
 		s.resetting, s.confirmed, s.deriving = false, true, false
 		s.resets++
 		s.unsafe, s.localSafe, s.safe = x.LocalUnsafe, x.LocalSafe, x.CrossSafe
@@ -60,6 +67,7 @@ func (s *driverState) observe(ev event.Event, now time.Time, blockTime time.Dura
 		return true
 	case derive.DeriverL1StatusEvent:
 		s.derivedFrom = x.Origin.ID()
+		s.hasRead(x.Origin.Number)
 	case opengine.BuildStartEvent:
 		// Seen before the controller acts on it. The controller then moves the
 		// engine's head to the parent while its own unsafe head is still the old one.
@@ -85,9 +93,33 @@ func (s *driverState) observe(ev event.Event, now time.Time, blockTime time.Dura
 		s.unsafe, s.safe, s.finalized = x.UnsafeL2Head, x.SafeL2Head, x.FinalizedL2Head
 	case opengine.LocalSafeUpdateEvent:
 		s.localSafe = x.Ref
+		s.hasRead(x.Ref.L1Origin.Number)
 	}
 	return false
 }
+
+// fallen is by how many L1 blocks a reset takes the safe head's origin back.
+func (s *driverState) fallen(to opengine.EngineResetConfirmedEvent) uint64 {
+	from := min(s.posted(), to.LocalUnsafe.L1Origin.Number)
+	if s.forgetful && !s.confirmed {
+		from = to.LocalUnsafe.L1Origin.Number
+	}
+	return distance(to.LocalSafe.L1Origin.Number, from)
+}
+
+// hasRead notes that derivation has come to an L1 block.
+func (s *driverState) hasRead(l1 uint64) {
+	s.reread = min(s.reread, distance(l1, s.unsafe.L1Origin.Number))
+}
+
+// posted is the L1 origin up to which the chain's blocks are taken to be on L1. It does not go by the cross-safe head
+// alone: any chain's batcher holds that back for all of them.
+func (s *driverState) posted() uint64 {
+	return max(s.localSafe.L1Origin.Number+s.reread, s.safe.L1Origin.Number)
+}
+
+// distance is 0 if to is not after from.
+func distance(from, to uint64) uint64 { return max(from, to) - from }
 
 // building is what a reconciler acts on.
 func (s *driverState) building() (out struct {

@@ -14,6 +14,7 @@ var ErrOverdue = errors.New("batches are overdue")
 type window struct {
 	safe       uint64 // the block before that one
 	used, size uint64 // in L1 blocks
+	unread     bool   // derivation has not come to most of the used ones
 }
 
 func (w window) share() float64 { return float64(w.used) / float64(max(w.size, 1)) }
@@ -28,12 +29,10 @@ func (c *Chain) window() window {
 	if !at.confirmed {
 		return window{}
 	}
-	safe := at.localSafe // not the cross-safe head alone: any chain's batcher holds that back for all of them
-	if at.safe.Number > safe.Number {
-		safe = at.safe
-	}
-	now := max(c.env.newestOrigin.Load(), safe.L1Origin.Number)
-	return window{safe: safe.Number, used: now - safe.L1Origin.Number, size: c.Rollup.SeqWindowSize}
+	now := c.env.newestOrigin.Load()
+	w := window{safe: max(at.localSafe.Number, at.safe.Number), used: distance(at.posted(), now), size: c.Rollup.SeqWindowSize}
+	w.unread = at.derivedFrom.Number > 0 && distance(at.localSafe.L1Origin.Number, at.derivedFrom.Number) < w.used/2
+	return w
 }
 
 // sawOrigin notes the L1 origin of a chain's head. The newest of any chain stands for L1's head, which needs no call to L1.
@@ -59,6 +58,10 @@ func (c *Chain) AtRisk(block uint64) error {
 	w := c.window()
 	if block <= w.safe || w.share() <= c.maxBatchDelay {
 		return nil
+	}
+	if w.unread {
+		return fmt.Errorf("chain %s: %w, or this node cannot read them: its derivation is behind L1, and has no blocks after %d; "+
+			"cross-chain bundles with it and its new messages wait until derivation goes on", c.ID, ErrOverdue, w.safe)
 	}
 	return fmt.Errorf("chain %s: %w: L1 lacks its blocks after %d, and %d of the %d L1 blocks of their sequencing window have passed; "+
 		"cross-chain bundles with it and its new messages wait until its batcher posts again", c.ID, ErrOverdue, w.safe, w.used, w.size)

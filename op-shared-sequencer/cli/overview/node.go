@@ -14,6 +14,8 @@ type SyncStatus struct {
 	LocalSafeL2 Block `json:"local_safe_l2"`
 	SafeL2      Block `json:"safe_l2"`
 	FinalizedL2 Block `json:"finalized_l2"`
+	CurrentL1   Block `json:"current_l1"` // that derivation reads
+	HeadL1      Block `json:"head_l1"`
 }
 
 // RPC is a client of op-node, which serves each chain under /<chainID>.

@@ -97,6 +97,9 @@ type Chain struct {
 	Finalized *Block `json:"finalized,omitempty"`
 	// Error says why op-node did not answer.
 	Error string `json:"error,omitempty"`
+
+	// reading is the L1 block that derivation is at, and l1Head the newest.
+	reading, l1Head Block
 }
 
 // Block identifies a block of a chain.
@@ -242,6 +245,7 @@ func (t *Taker) chain(ctx context.Context, now time.Time, c client.ChainStatus) 
 		return out
 	}
 	out.LocalSafe, out.CrossSafe, out.Finalized = block(s.LocalSafeL2), block(s.SafeL2), block(s.FinalizedL2)
+	out.reading, out.l1Head = s.CurrentL1, s.HeadL1
 	return out
 }
 

@@ -112,7 +112,8 @@ func (o *Overview) isOffSchedule(chain uint64) bool {
 	return slices.ContainsFunc(o.Troubles, func(t Trouble) bool { return t.What == client.ForkSchedule(chain) })
 }
 
-// judgeSafeHead tells the chain whose batcher has stopped from the others, whose cross-safe heads stop with it.
+// judgeSafeHead tells the chain whose batcher has stopped from the others, whose cross-safe heads stop with it,
+// and from one whose batches this node has yet to read.
 func (o *Overview) judgeSafeHead(c *Chain, limit time.Duration) {
 	if limit <= 0 || c.CrossSafe == nil || c.CrossSafe.age(o.Time) <= limit || c.CrossSafe.Number >= c.Unsafe.Number {
 		return
@@ -120,8 +121,16 @@ func (o *Overview) judgeSafeHead(c *Chain, limit time.Duration) {
 	advice := "check its batcher and L1, or raise --max-safe-lag if it posts less often"
 	if c.LocalSafe != nil && (c.LocalSafe.age(o.Time) <= limit || c.LocalSafe.Number >= c.Unsafe.Number) {
 		advice = "its own batches are on L1, so check the other chains of its dependency set"
+	} else if c.isReadingL1(limit) {
+		advice = fmt.Sprintf("this node has read L1 only up to block %d of %d, as after a restart with Alt-DA. If that does not advance, check L1, "+
+			"its beacon API and any DA server", c.reading.Number, c.l1Head.Number)
 	}
 	o.problem(c.ChainID, "chain %d: its cross-safe head is %s behind: %s", c.ChainID, c.CrossSafe.age(o.Time), advice)
+}
+
+// isReadingL1 says whether derivation is behind L1, and the batches were on time as far as it has come.
+func (c *Chain) isReadingL1(limit time.Duration) bool {
+	return c.LocalSafe != nil && c.reading.Number < c.l1Head.Number && c.LocalSafe.age(time.Unix(int64(c.reading.Timestamp), 0)) <= limit
 }
 
 func (o *Overview) judgeAgreement(l Limits) {

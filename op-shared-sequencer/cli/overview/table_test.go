@@ -45,7 +45,7 @@ func healthyNode() *node {
 			Version: 4, Program: "v1", Operators: []client.OperatorProgram{{Name: "bob", Newest: 4}},
 			Engines: []client.EngineProgram{{ChainID: 10, Program: "op-geth v1", Newest: 4}},
 		},
-		sync:    SyncStatus{head, head, head},
+		sync:    SyncStatus{LocalSafeL2: head, SafeL2: head, FinalizedL2: head},
 		refuses: map[string]error{},
 	}
 }
