@@ -112,7 +112,7 @@ func (w *upgradeWatch) ask(ctx context.Context, at upgrades.Endpoint) *upgrades.
 func grave(risks []upgrades.Risk) string {
 	var texts []string
 	for _, r := range risks {
-		if r.Level > upgrades.Possible {
+		if r.Level == upgrades.Ahead || r.Level == upgrades.Certain {
 			texts = append(texts, r.Text)
 		}
 	}

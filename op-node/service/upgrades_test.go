@@ -37,7 +37,7 @@ func TestUpgradesAreAnnounced(t *testing.T) {
 		Host:            &snconfig.CLIConfig{L1NodeAddr: clients.URL},
 		Nodes:           map[eth.ChainID]*opnodeconfig.Config{eth.ChainIDFromUInt64(901): {Rollup: rollup.Config{L2ChainID: big.NewInt(901)}, L1ChainConfig: params.MainnetChainConfig}},
 		SharedSequencer: config.SharedSequencer{Chains: []sequence.ChainID{901}, Engines: map[sequence.ChainID]config.Engine{901: {URL: clients.URL}}},
-		Risks:           []upgrades.Risk{{Level: upgrades.Possible, Text: "meant"}, {Level: upgrades.Ahead, Text: "in a file"}},
+		Risks:           []upgrades.Risk{{Level: upgrades.Possible, Text: "meant"}, {Level: upgrades.Ahead, Text: "in a file"}, {Level: upgrades.Unfit, Text: "only logged"}},
 	}, fixedURL(clients.URL), book, log.NewLogger(log.DiscardHandler()))
 	after := func(answer string) (texts []string) {
 		next.Store(answer)

@@ -24,6 +24,8 @@ type Chain struct {
 	Name   string // as in --network
 	Rollup *rollup.Config
 	Set    depset.DependencySet
+	// AltDA says that its batches are not on L1. Rollup may lack the settings for that.
+	AltDA bool
 	// Unknown has the times of upgrades that this release lacks, by name.
 	Unknown map[string]uint64
 }
@@ -76,7 +78,7 @@ func newChain(name string, c *superchain.ChainConfig, l1 uint64) (*Chain, error)
 		}
 	}
 	set, err := dependencySet(c)
-	return &Chain{Name: name, Rollup: r, Set: set}, err
+	return &Chain{Name: name, Rollup: r, Set: set, AltDA: c.DataAvailabilityType == "alt-da"}, err
 }
 
 func genesis(g *superchain.GenesisConfig) rollup.Genesis {

@@ -24,6 +24,9 @@ const (
 	Ahead
 	// Certain: with these settings the operator leaves the chain.
 	Certain
+	// Unfit: the chain lacks something that its kind needs. check-config fails, but the node's status does not, as
+	// earlier releases were healthy with such settings.
+	Unfit
 )
 
 // Risk is a reason why an operator may leave a chain. Its text says what to do, and names no file or address.

@@ -106,6 +106,7 @@ func listeners(cfg *config.Config) []listener {
 func (c *checker) online(ctx context.Context, cfg *config.Config) {
 	c.l1(ctx, cfg)
 	c.beacons(ctx, cfg)
+	c.daServers(ctx, cfg)
 	for _, id := range cfg.Host.Chains {
 		chain := sequence.ChainID(id)
 		n := cfg.Nodes[chain.ID()]

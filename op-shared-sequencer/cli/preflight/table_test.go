@@ -312,5 +312,6 @@ func TestEveryCheckCanFail(t *testing.T) {
 	}
 	findings.RequireAll(t, said, ".", "wrong", "warn", "hindersSet", "unchecked", "add", "proofRisk", "Riskf")
 	findings.RequireAll(t, said, "../../../op-node/config/risks.go", "add")
+	findings.RequireAll(t, said, "../../../op-node/config/altda.go", "add")
 	findings.RequireAll(t, said, "../../../internal/superchain/upgrades", "Riskf")
 }
