@@ -16,6 +16,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"gopkg.in/yaml.v3"
 
+	opservice "github.com/ethereum-optimism/optimism/op-service"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/daserver"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/reth"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/systemtest"
 )
@@ -127,6 +130,18 @@ func TestChainWithItsOwnDependencySet(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, objects["ConfigMap"].Data["op-node.env"], `OP_SUPERNODE_DEPENDENCY_SET="/chains/depset.json"`)
 	require.Contains(t, objects["ConfigMap"].Data["op-node.env"], `OP_SUPERNODE_VN_903_INTEROP_DEPENDENCY_SET="/chains/depset-903.json"`)
+}
+
+// Stage: all
+func TestDAServerHasTheSettingsOfInit(t *testing.T) {
+	objects, err := render(t, "a", example(), "--set", "chains[0].daServer=http://da:3100/")
+	require.NoError(t, err)
+	for _, s := range daserver.ForNode("http://da:3100") {
+		variable := opservice.FlagNameToEnvVarName(s.Flag, "OP_SUPERNODE_VN_11155420")
+		require.Contains(t, objects["ConfigMap"].Data["op-node.env"], fmt.Sprintf("%s=%q", variable, s.Value))
+	}
+	_, err = render(t, "a", example(), "--set", "chains[0].daServer=da:3100")
+	require.ErrorContains(t, err, "daServer")
 }
 
 // Stage: all

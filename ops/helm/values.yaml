@@ -18,6 +18,7 @@ chains: []
 #    forwardTo: https://…/eth/901   # at a follower: where transactions go. It then has a gateway too
 #    forwardCA: "-----BEGIN …"      # the certificate to trust there, if it is self-signed
 #    replicas: true                 # at a follower: they can sync from its client, at the enode in its card
+#    daServer: http://da:3100       # with Alt-DA: where op-node reads its batches
 #    args: [--override.lagoon=…]    # for its client
 #    storage: {size: 2Ti}           # overrides client.storage
 

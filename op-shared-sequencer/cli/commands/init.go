@@ -33,6 +33,7 @@ func (a *app) initCommand() *cli.Command {
 			&cli.StringSliceFlag{Name: "engine-jwt-secret", Usage: "JWT secret of such a client, as <chain>=<file>."},
 			&cli.StringSliceFlag{Name: "engine-public", Usage: "Public RPC of such a client, as <chain>=<URL>, if it is not this project's op-geth."},
 			&cli.StringSliceFlag{Name: "engine-enode", Usage: "Where the other operators' clients reach such a client to share mempools, as <chain>=<enode>. It goes on the card."},
+			&cli.StringSliceFlag{Name: "da-server", Usage: "DA server of a chain with Alt-DA, as <chain>=<URL>. op-node reads the chain's batches there, and its op-batcher writes them."},
 			&cli.Uint64Flag{Name: "port-offset", Usage: "Added to every default port. Use 100, 200, … for further operators on one machine."},
 			&cli.StringSliceFlag{Name: "listen", Usage: "Moves or enables a listener, as <name>=<IP address>:<port>, or with one of the two. Names: " + strings.Join(setup.ListenerNames(), ", ") + "."},
 			&cli.BoolFlag{Name: "gateway", Usage: "Serve the chains' Ethereum RPCs at /eth/<chain ID> of the sharedseq RPC."},
@@ -93,6 +94,7 @@ func (a *app) initOperator(c *cli.Context) error {
 	plan.Gateway = c.Bool("gateway")
 	plan.ForwardTo = c.StringSlice("forward-to")
 	plan.ForwardCA = c.Path("forward-ca")
+	plan.DAServers = c.StringSlice("da-server")
 	plan.KeepProofs = c.Bool("keep-proofs")
 	plan.NoChallenger = c.Bool("no-challenger")
 	plan.Now = a.Now
@@ -131,7 +133,7 @@ func (a *app) initOperator(c *cli.Context) error {
 }
 
 // keyedFlags have values of the form <key>=<value>, which are recalled one by one.
-var keyedFlags = []string{"listen", "engine", "engine-jwt-secret", "engine-public", "engine-enode", "forward-to"}
+var keyedFlags = []string{"listen", "engine", "engine-jwt-secret", "engine-public", "engine-enode", "forward-to", "da-server"}
 
 // recallFlags completes a command line with the flags of the last run, and says whether it did. A complete one means
 // the same on every machine, as scripts expect.

@@ -23,6 +23,7 @@ func (r *run) addBatchers() error {
 		var s settings
 		s.set("l1-eth-rpc", endpoints.Split(r.nodeValue("l1"))[0]) // op-batcher takes one
 		r.batcherEndpoints(&s, c)
+		r.daBatcherSettings(&s, c)
 		s.set("rpc.addr", loopback)
 		s.set("rpc.port", 0) // its default is the same for all chains, and L1's
 		s = s.named(variable)

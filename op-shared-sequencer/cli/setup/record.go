@@ -98,6 +98,9 @@ func (r *run) flags() (s settings) {
 		if to := r.forward[c.ID]; to != "" {
 			s.set("forward-to", c.name("%d=")+to)
 		}
+		if da, ok := r.altDA[c.ID]; ok {
+			s.set("da-server", c.name("%d=")+da.server)
+		}
 		if c.Public != "" {
 			s.set("engine-public", c.name("%d=")+c.Public)
 		}

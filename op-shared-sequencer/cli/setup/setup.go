@@ -36,6 +36,7 @@ type Plan struct {
 	Gateway     bool             // serve the chains' Ethereum RPCs
 	ForwardTo   []string         // each <chain>=<URL> to which a follower's client sends its transactions
 	ForwardCA   string           // PEM file with the certificates that the clients trust there; empty: the system's
+	DAServers   []string         // each <chain>=<URL> from which op-node reads the batches of a chain with Alt-DA
 	Encrypted   bool             // accept encrypted bundles
 	SyncChains  string           // those that opt in to synchronous calls, as the parameter lists them
 	Signers     string           // file with references to remote keys, by name
@@ -75,6 +76,8 @@ type run struct {
 	forward    map[uint64]string // ForwardTo by chain
 	sentries   []*card.Card      // its own
 	first      *card.Card        // of the solo operator whose chains the set has yet to take over, or nil
+
+	altDA map[uint64]altDAChain // those of DAServers
 }
 
 // Run carries out a plan, and says what to do next. It writes settings only if op-node accepts them, and keeps the
@@ -84,7 +87,7 @@ func Run(ctx context.Context, p Plan, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	if err := inOrder(r.findReth, r.readForwarding, r.addForwardCA, r.readSigners, r.readChains, r.readSet, r.readSentries, r.findFirst, r.addCertificate, r.addNode, r.addRole); err != nil {
+	if err := inOrder(r.findReth, r.readForwarding, r.addForwardCA, r.readSigners, r.readChains, r.readDAServers, r.readSet, r.readSentries, r.findFirst, r.addCertificate, r.addNode, r.addRole); err != nil {
 		return err
 	}
 	if p.exchanging() {

@@ -74,6 +74,11 @@ OP_SUPERNODE_VN_{{ $id }}_ROLLUP_CONFIG: /chains/rollup-{{ $id }}.json
 {{- else }}
 {{- fail (printf "chain %d has no network: expected one, or chainFiles.volume" $id) }}
 {{- end }}
+{{- with $c.daServer }}
+OP_SUPERNODE_VN_{{ $id }}_ALTDA_ENABLED: "true"
+OP_SUPERNODE_VN_{{ $id }}_ALTDA_DA_SERVER: {{ trimSuffix "/" . | quote }}
+OP_SUPERNODE_VN_{{ $id }}_ALTDA_GET_TIMEOUT: 1m0s
+{{- end }}
 {{- if $c.gossip }}
 {{- $keys = append $keys (printf "%d=/secrets/p2p-%d.key" $id $id) }}
 OP_SUPERNODE_VN_{{ $id }}_P2P_LISTEN_IP: "{{ $v.listenAddress }}"
