@@ -20,6 +20,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/jsonutil"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chainkind"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/service"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
@@ -64,8 +65,11 @@ type Config struct {
 	Artifacts string
 	// Chains are the rollups' chain IDs. A Dir that exists must hold the same.
 	Chains []uint64
-	// Sets divides them into dependency sets, each with a proposer. The chains that it leaves out are one more.
+	// Sets divides them into dependency sets, each with a proposer. The standard chains that it leaves out are one more, and
+	// each other one is alone.
 	Sets []genesis.Set
+	// Kinds has the chains that are no standard rollups. Each with Alt-DA gets a DA server.
+	Kinds map[uint64]chainkind.Kind
 	// L1BlockTime and L2BlockTime in seconds.
 	L1BlockTime, L2BlockTime uint64
 	// L1Finality is how many blocks L1's finalized one is behind its head. 0: 20.
@@ -300,6 +304,11 @@ func (c *Config) Check() error {
 			return fmt.Errorf("a state for chain %d: expected one of %v", id, c.Chains)
 		}
 	}
+	for id, kind := range c.Kinds {
+		if !slices.Contains(c.Chains, id) {
+			return fmt.Errorf("chain %d is to be of the kind %s: expected one of %v", id, kind, c.Chains)
+		}
+	}
 	for _, mode := range c.engineModes() {
 		if err := c.checkEngines(mode); err != nil {
 			return err
@@ -368,6 +377,8 @@ type kept struct {
 	State         common.Hash       `json:"state,omitzero"`
 	Archive       bool              `json:"archive,omitempty"`
 	Sets          []genesis.Set     `json:"dependencySets,omitempty"`
+
+	Kinds map[uint64]chainkind.Kind `json:"kinds,omitempty"`
 }
 
 const keptFile = "devnet.json"
@@ -378,7 +389,7 @@ const maxSettings = 1 << 20
 // keep binds dir to the settings, or says which of them differs from what it is bound to.
 func (c *Config) keep(dir string) error {
 	chains := slices.Sorted(slices.Values(c.Chains))
-	now := kept{Chains: chains, L1BlockTime: c.L1BlockTime, L2BlockTime: c.L2BlockTime, BlockTimes: c.BlockTimes, MessageExpiry: c.MessageExpiry, KarstIn: c.KarstIn, LagoonIn: c.LagoonIn, Archive: c.Archive, Sets: c.Sets}
+	now := kept{Chains: chains, L1BlockTime: c.L1BlockTime, L2BlockTime: c.L2BlockTime, BlockTimes: c.BlockTimes, MessageExpiry: c.MessageExpiry, KarstIn: c.KarstIn, LagoonIn: c.LagoonIn, Archive: c.Archive, Sets: c.Sets, Kinds: c.Kinds}
 	if n := c.operators(); n > 1 {
 		now.Operators = n
 	}
@@ -407,6 +418,8 @@ func (c *Config) keep(dir string) error {
 		return differs("the set of chains", now.Chains, was.Chains)
 	case fmt.Sprint(was.Sets) != fmt.Sprint(now.Sets):
 		return differs("the list of dependency sets", now.Sets, was.Sets)
+	case !maps.Equal(was.Kinds, now.Kinds):
+		return differs("the list of the chains' kinds", now.Kinds, was.Kinds)
 	case was.L1BlockTime != now.L1BlockTime:
 		return differs("the L1 block time", now.L1BlockTime, was.L1BlockTime)
 	case was.L2BlockTime != now.L2BlockTime:

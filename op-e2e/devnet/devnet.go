@@ -19,6 +19,7 @@ import (
 	"github.com/ethereum/go-ethereum/log"
 	"github.com/gofrs/flock"
 
+	altda "github.com/ethereum-optimism/optimism/op-alt-da"
 	"github.com/ethereum-optimism/optimism/op-batcher/batcher"
 	"github.com/ethereum-optimism/optimism/op-proposer/proposer"
 
@@ -39,7 +40,8 @@ type Devnet struct {
 	chains  []uint64 // ascending
 
 	l1        *L1
-	ops       []*Operator // of the set as it began
+	daServers map[uint64]*altda.DAServer // of the chains with Alt-DA
+	ops       []*Operator                // of the set as it began
 	joiners   []*Operator
 	followers []*Operator
 
@@ -80,6 +82,9 @@ func Start(ctx context.Context, cfg Config) (_ *Devnet, err error) {
 		cfg.Progress("starting the services")
 	}
 	if err := d.startL1(); err != nil {
+		return nil, err
+	}
+	if err := d.startDAServers(); err != nil {
 		return nil, err
 	}
 	if cfg.Bare {
@@ -138,6 +143,7 @@ func (d *Devnet) prepare(ctx context.Context) error {
 	gc := genesis.DevConfig(artifacts, now()-uint64(d.cfg.GenesisAge/time.Second), d.chains...)
 	for i := range gc.Chains {
 		gc.Chains[i].BlockTime = d.cfg.blockTime(gc.Chains[i].ID)
+		gc.Chains[i].Kind = d.cfg.Kinds[gc.Chains[i].ID]
 	}
 	gc.MessageExpiry, gc.Lean, gc.NoLegacyBridge = d.cfg.MessageExpiry, d.cfg.LeanGenesis, d.cfg.NoLegacyBridge
 	gc.Karst, gc.Lagoon = uint64(d.cfg.KarstIn/time.Second), uint64(d.cfg.LagoonIn/time.Second)
@@ -283,6 +289,10 @@ func (d *Devnet) Stop(ctx context.Context) error {
 	d.proposers = nil
 	all := slices.Concat(d.ops, d.joiners, d.followers)
 	add("the operators", each(ctx, all, (*Operator).Stop))
+	for _, server := range d.daServers {
+		add("a DA server", server.Stop())
+	}
+	d.daServers = nil
 	if d.l1 != nil {
 		add("L1", d.l1.Close())
 		d.l1 = nil

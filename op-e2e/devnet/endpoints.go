@@ -56,6 +56,8 @@ type ChainEndpoints struct {
 	DisputeGameFactory common.Address `json:"disputeGameFactory,omitzero"`
 	// SuperRoots serves those of its dependency set. Operators' entries leave it out.
 	SuperRoots string `json:"superRoots,omitempty"`
+	// DAServer has its batches, if it has Alt-DA. Operators' entries leave it out.
+	DAServer string `json:"daServer,omitempty"`
 }
 
 // EndpointsFile is the name of the file with the endpoints in the devnet's directory. It
@@ -73,6 +75,7 @@ func (d *Devnet) Endpoints() Endpoints {
 		chain.Portal = d.genesis.Addresses[id].OptimismPortalProxy
 		chain.DisputeGameFactory = d.genesis.Addresses[id].DisputeGameFactoryProxy
 		chain.SuperRoots = e.Node + d.genesis.Route(id)
+		chain.DAServer = d.daURLs()[id]
 		e.Chains[id] = chain
 	}
 	if port := d.cfg.Ports.metrics(0); port != 0 {

@@ -108,7 +108,7 @@ func (o *localOperator) startNode(ctx context.Context) error {
 		Dir: filepath.Join(p.Dir, "node"), Genesis: o.genesis, JWT: devnetJWT(),
 		L1:      l1Endpoints{Config: o.genesis.L1.Config, RPC: p.L1, Beacon: p.Beacon},
 		Engines: map[uint64]string{}, Embedded: map[uint64]*embeddedEngine{}, Port: p.Node, Metrics: p.Metrics, ConfDepth: p.ConfDepth, L1Poll: p.L1Poll, Sequence: true,
-		P2P: p.P2P, Signers: map[uint64]*ecdsa.PrivateKey{},
+		P2P: p.P2P, Signers: map[uint64]*ecdsa.PrivateKey{}, DAServers: p.DAServers,
 	}
 	var ready []engine.Engine
 	for _, id := range p.Chains {
@@ -152,7 +152,7 @@ func (o *localOperator) startNode(ctx context.Context) error {
 		o.configure(cfg)
 	}
 	if s := &cfg.SharedSequencer; s.Rotation == config.Solo { // a set has the parameter in its genesis
-		optIn(s, o.plan.Chains)
+		optIn(s, p.Chains, p.Kinds)
 	}
 	opts := service.Options{
 		Version: "devnet", Engines: ready, ABIs: p.ABIs,

@@ -17,6 +17,7 @@ import (
 	"github.com/ethereum/go-ethereum/params"
 	"github.com/urfave/cli/v2"
 
+	altda "github.com/ethereum-optimism/optimism/op-alt-da"
 	opnodeconfig "github.com/ethereum-optimism/optimism/op-node/config"
 	opnodeflags "github.com/ethereum-optimism/optimism/op-node/flags"
 	"github.com/ethereum-optimism/optimism/op-node/p2p"
@@ -32,6 +33,7 @@ import (
 	snconfig "github.com/ethereum-optimism/optimism/op-supernode/config"
 	"github.com/ethereum-optimism/optimism/op-supernode/supernode/activity/interop"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/daserver"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -51,6 +53,8 @@ type nodeConfig struct {
 	Genesis *genesis.Output
 	Engines map[uint64]string // authenticated RPC
 	JWT     [32]byte
+	// DAServers are the URLs for chains with Alt-DA.
+	DAServers map[uint64]string
 	// Embedded are engines of this process that op-node reaches without a socket.
 	Embedded map[uint64]*embeddedEngine
 	Port     int // of the nodes' RPC; 0 takes a free one
@@ -106,6 +110,9 @@ func (c *nodeConfig) config() (*config.Config, error) {
 			ConfigPersistence:   opnodeconfig.DisabledConfigPersistence{},
 
 			RuntimeConfigReloadInterval: opnodeflags.RuntimeConfigReloadIntervalFlag.Value,
+		}
+		if url := c.DAServers[id]; url != "" {
+			n.AltDA = altda.CLIConfig{Enabled: true, DAServerURL: url, VerifyOnRead: true, GetTimeout: daserver.Timeout}
 		}
 		if c.P2P {
 			var err error

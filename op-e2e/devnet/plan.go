@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -21,6 +22,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/freeport"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chainkind"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
@@ -58,6 +60,9 @@ type operatorPlan struct {
 	Small   bool       `json:"smallCaches"`
 	Filter  bool       `json:"ingressFilter"`
 	Archive bool       `json:"archive"`
+
+	Kinds     map[uint64]chainkind.Kind `json:"kinds,omitempty"`
+	DAServers map[uint64]string         `json:"daServers,omitempty"`
 
 	Node        int                 `json:"nodePort"` // 0: any free one, which it then keeps
 	RPC         int                 `json:"sharedSequencerPort"`
@@ -131,7 +136,7 @@ func (d *Devnet) plans() ([]*operatorPlan, error) {
 	if d.cfg.Sequencer != nil {
 		d.cfg.Sequencer(&ss)
 	}
-	optIn(&ss, d.chains)
+	optIn(&ss, d.chains, d.cfg.Kinds)
 	for i, mode := range d.cfg.engineModes() {
 		p := &operatorPlan{
 			Index: i, Root: d.dir, Dir: d.operatorDir(i), L1: d.l1.HTTP(), Beacon: d.l1.Beacon(), Chains: d.chains,
@@ -143,6 +148,7 @@ func (d *Devnet) plans() ([]*operatorPlan, error) {
 		}
 		p.Node, p.RPC, p.Status, p.Engine = d.cfg.Ports.of(i)
 		p.ABIs = d.cfg.ABIs
+		p.Kinds, p.DAServers = d.cfg.Kinds, d.daURLs()
 		if i == 0 {
 			p.Mempools = d.cfg.GatewayClients
 		}
@@ -196,8 +202,9 @@ func setOrdering(s *config.SharedSequencer, fills engine.Order, bundles builder.
 	s.Order, s.BundleOrder, s.BundleShare = cmp.Or(fills, s.Order), cmp.Or(bundles, s.BundleOrder), cmp.Or(share, s.BundleShare)
 }
 
-// optIn has all chains opt in to synchronous calls, unless Config.Sequencer has chosen some, or settings rule the calls out.
-func optIn(s *config.SharedSequencer, chains []uint64) {
+// optIn has all chains with ether as gas opt in to synchronous calls, unless Config.Sequencer has chosen some, or settings rule the calls out.
+func optIn(s *config.SharedSequencer, chains []uint64, kinds map[uint64]chainkind.Kind) {
+	chains = slices.DeleteFunc(slices.Clone(chains), func(id uint64) bool { return kinds[id].GasToken })
 	_, tooMany := protocol.ParseChainList(protocol.ChainList(chains))
 	if s.SyncChains == nil && len(chains) > 1 && tooMany == nil && !s.LaterMessagesOnly && s.SoloVersion != protocol.V1 {
 		s.SyncChains = chainIDs(chains)

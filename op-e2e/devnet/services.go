@@ -14,6 +14,7 @@ import (
 	"github.com/ethereum/go-ethereum/log"
 	"github.com/urfave/cli/v2"
 
+	altda "github.com/ethereum-optimism/optimism/op-alt-da"
 	"github.com/ethereum-optimism/optimism/op-batcher/batcher"
 	batcherflags "github.com/ethereum-optimism/optimism/op-batcher/flags"
 	"github.com/ethereum-optimism/optimism/op-e2e/e2eutils/setuputils"
@@ -25,6 +26,7 @@ import (
 	oplog "github.com/ethereum-optimism/optimism/op-service/log"
 	oprpc "github.com/ethereum-optimism/optimism/op-service/rpc"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/daserver"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 )
 
@@ -61,7 +63,10 @@ func (d *Devnet) BatcherArgs(chain uint64, key *ecdsa.PrivateKey) []string {
 	if urls := d.builders(chain); len(urls) > 0 {
 		args = append(args, "--throttle.additional-endpoints="+strings.Join(urls, ","))
 	}
-	return args
+	forBatcher := func(url string) []daserver.Setting {
+		return daserver.ForBatcher(url, d.genesis.Rollup[chain].AltDAConfig)
+	}
+	return append(args, d.daFlags(chain, "--", forBatcher)...)
 }
 
 // builders are the RPCs of the op-nodes that build a chain's blocks for an unpatched client, or that follow.
@@ -77,11 +82,15 @@ func (d *Devnet) builders(chain uint64) (urls []string) {
 
 func (d *Devnet) startBatcher(ctx context.Context, chain uint64) (*batcher.BatcherService, error) {
 	key := must.Get(d.keys.Batcher(chain))
-	return StartBatcher(ctx, BatcherConfig{
+	cfg := BatcherConfig{
 		Chain: chain, Key: key, L1: d.l1.HTTP(), Blobs: d.cfg.Blobs, Log: d.log, Ended: d.fail, Builders: d.builders(chain),
 		Engines: d.urls(func(o *Operator) string { return o.EngineRPC(chain) }),
 		Nodes:   d.urls(func(o *Operator) string { return o.NodeRPC(chain) }),
-	})
+	}
+	if url := d.daURLs()[chain]; url != "" {
+		cfg.AltDA = altda.CLIConfig{Enabled: true, DAServerURL: url, GenericDA: daserver.MakesCommitments(d.genesis.Rollup[chain].AltDAConfig)}
+	}
+	return StartBatcher(ctx, cfg)
 }
 
 // BatcherConfig says whose blocks a batcher posts.
@@ -92,6 +101,7 @@ type BatcherConfig struct {
 	Engines, Nodes []string // the chain's RPCs at each operator, in the same order
 	Builders       []string // where it throttles the chain, besides Engines
 	Blobs          bool
+	AltDA          altda.CLIConfig // if enabled, it posts commitments, and those as calldata
 	Log            log.Logger
 	Ended          func(error) // called if it stops by itself
 }
@@ -137,7 +147,10 @@ func StartBatcher(ctx context.Context, c BatcherConfig) (*batcher.BatcherService
 		}
 		cfg.ActiveSequencerCheckDuration = activeCheck
 	}
-	if c.Blobs {
+	if c.AltDA.Enabled {
+		cfg.AltDA = c.AltDA
+		cfg.AltDA.PutTimeout, cfg.AltDA.MaxConcurrentRequests = daserver.Timeout, stock.AltDA.MaxConcurrentRequests
+	} else if c.Blobs {
 		cfg.DataAvailabilityType = batcherflags.BlobsType
 	}
 	ended := func(err error) { c.Ended(fmt.Errorf("op-batcher of chain %d: %w", chain, err)) }

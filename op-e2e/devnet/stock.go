@@ -16,6 +16,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/proofs/games"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/daserver"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/freeport"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
@@ -71,6 +72,7 @@ func (d *Devnet) compareSet(ctx context.Context, program string, chains []uint64
 		}
 		defer func() { err = errors.Join(err, Within(context.WithoutCancel(ctx), engineStopTime, client.Stop)) }()
 		args = append(args, fmt.Sprintf("--vn.%d.rollup.config=%s", id, given(genesis.RollupFile(id))), fmt.Sprintf("--vn.%d.l2=%s", id, client.Auth()))
+		args = append(args, d.daFlags(id, fmt.Sprintf("--vn.%d.", id), daserver.ForNode)...)
 	}
 	stock, err := StartChild("op-supernode", program, args, func(line string) { l.Info(line) })
 	if err != nil {

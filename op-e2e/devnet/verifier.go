@@ -49,7 +49,7 @@ func (d *Devnet) StartVerifier(ctx context.Context, cfg VerifierConfig) (_ *Veri
 	nc := nodeConfig{
 		Dir: filepath.Join(dir, "node"), Genesis: d.genesis, JWT: devnetJWT(),
 		L1:      l1Endpoints{Config: d.genesis.L1.Config, RPC: d.l1.HTTP(), Beacon: d.l1.Beacon()},
-		Engines: map[uint64]string{}, P2P: cfg.P2P,
+		Engines: map[uint64]string{}, P2P: cfg.P2P, DAServers: d.daURLs(),
 	}
 	for _, id := range d.chains {
 		ec := engineConfig{Chain: id, Genesis: d.genesis.L2[id], Dir: filepath.Join(dir, strconv.FormatUint(id, 10)), JWT: devnetJWT(), Log: l}

@@ -13,6 +13,8 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/log"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chainkind"
 )
 
 const (
@@ -31,7 +33,7 @@ type Config struct {
 	L1ChainID uint64
 	// Chains are the L2 chains. The order has no meaning.
 	Chains []ChainConfig
-	// Sets divides them into dependency sets. The chains that it leaves out are one more.
+	// Sets divides them into dependency sets. The standard chains that it leaves out are one more, and each other one is alone.
 	Sets []Set
 	// Timestamp is that of the L1 genesis block and of every L2 genesis block, in seconds.
 	Timestamp uint64
@@ -81,6 +83,8 @@ type ChainConfig struct {
 	BlockTime uint64
 	// GasLimit of a block. 0: DefaultGasLimit.
 	GasLimit uint64
+	// Kind is how it differs from a standard rollup.
+	Kind chainkind.Kind `json:",omitzero"`
 }
 
 // DevConfig is what devnets and tests use: chains with blocks of one second, 901 and 902 unless others are named, and
@@ -141,7 +145,10 @@ func (c *Config) Check() error {
 			return fmt.Errorf("genesis: chains %v have Lagoon %d s after genesis, and Karst %d s: Lagoon cannot be the first", set.Chains, set.Lagoon, c.Karst)
 		}
 	}
-	return CheckSets(c.Sets, c.chainIDs())
+	if err := CheckSets(c.Sets, c.chainIDs()); err != nil {
+		return err
+	}
+	return c.checkKinds()
 }
 
 func (c *Config) l1ChainID() uint64 { return cmp.Or(c.L1ChainID, DefaultL1ChainID) }

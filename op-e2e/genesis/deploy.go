@@ -45,6 +45,9 @@ func deploy(ctx context.Context, cfg *Config) (*state.State, error) {
 	}
 	if !cfg.OwnContracts {
 		for _, set := range cfg.sets() {
+			if cfg.kindOf(set.Chains[0]).GasToken { // it is alone, and opcm.migrate refuses it
+				continue
+			}
 			if err := shareContracts(cfg, st, set); err != nil {
 				return nil, fmt.Errorf("genesis: %w", err)
 			}
@@ -52,12 +55,12 @@ func deploy(ctx context.Context, cfg *Config) (*state.State, error) {
 	}
 	for _, chain := range st.Chains {
 		alloc := chain.Allocs.Data.Accounts
-		first := firstUpgrade(cfg, cfg.setOf(chain.ID.Big().Uint64()))
-		err := installOlder(first, alloc)
+		id := chain.ID.Big().Uint64()
+		err := installOlder(firstUpgrade(cfg, cfg.setOf(id)), alloc)
 		if err == nil {
 			err = extras.Install(alloc)
 		}
-		if err == nil {
+		if err == nil && !cfg.kindOf(id).GasToken { // the router refuses such a chain
 			err = extras.Router.Install(chain.ID.Big(), alloc)
 		}
 		if err != nil {
@@ -103,6 +106,9 @@ func makeIntent(cfg *Config) (*state.Intent, error) {
 	intent, err := b.Build()
 	if err != nil {
 		return nil, fmt.Errorf("genesis: %w", err)
+	}
+	for _, chain := range intent.Chains {
+		setKind(chain, cfg.kindOf(chain.ID.Big().Uint64()))
 	}
 	intent.FundDevAccounts = true
 	intent.L1DevGenesisParams.PragueTimeOffset = new(uint64)

@@ -110,8 +110,18 @@ func (c *Config) chainIDs() (ids []uint64) {
 // sets has every chain once, with its time of Lagoon. Chains and sets are ascending.
 func (c *Config) sets() (all []Set) {
 	named := depsets.Members(ChainsOf(c.Sets))
-	rest := Set{Chains: slices.DeleteFunc(c.chainIDs(), named.Has)}
-	for _, set := range append([]Set{rest}, c.Sets...) {
+	var rest Set
+	var alone []Set
+	for _, chain := range c.Chains {
+		switch {
+		case named.Has(chain.ID):
+		case chain.Kind.Standard():
+			rest.Chains = append(rest.Chains, chain.ID)
+		default:
+			alone = append(alone, Set{Chains: []uint64{chain.ID}})
+		}
+	}
+	for _, set := range slices.Concat([]Set{rest}, alone, c.Sets) {
 		set.Chains = slices.Sorted(slices.Values(set.Chains))
 		set.Lagoon = cmp.Or(set.Lagoon, c.Lagoon)
 		if len(set.Chains) > 0 {

@@ -2,7 +2,6 @@ package system
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -70,13 +69,7 @@ func dependencySets(t *testing.T, blockTime uint64, change func(*devnet.Config))
 	s.step("a reorg of L1 takes all parts of a bundle", reorgOverSets)
 	s.step("a batcher holds and replaces only its own", batcherOfOneSet)
 	s.step("a chain leaves and joins", otherSetLeavesAndJoins)
-	s.step("stock verifiers agree", func(s *scenario) {
-		last := s.slotNow()
-		s.awaitCrossSafe(last)
-		require.NoError(s.t, errors.Join(s.StopBatchers(), s.L1().Pause())) // the verifiers get the processor
-		s.net.hung.Reset(pace.Of(systemtest.Patience))
-		require.NoError(s.t, errors.Join(s.CompareWithStock(s.ctx, stock, last), s.L1().Resume()))
-	})
+	s.step("stock verifiers agree", func(s *scenario) { s.sameAsStock(stock, s.slotNow()) })
 }
 
 func crossesWithItsSet(s *scenario) {

@@ -17,6 +17,7 @@ import (
 	"github.com/ethereum/go-ethereum/log"
 	"github.com/urfave/cli/v2"
 
+	altda "github.com/ethereum-optimism/optimism/op-alt-da"
 	"github.com/ethereum-optimism/optimism/op-node/rollup"
 	oplog "github.com/ethereum-optimism/optimism/op-service/log"
 
@@ -95,6 +96,9 @@ func readEndpoints(dir string, configs map[uint64]devnet.BatcherConfig) error {
 			Engines:  append(configs[chain].Engines, strings.Split(settings["OP_BATCHER_L2_ETH_RPC"], ",")...),
 			Nodes:    append(configs[chain].Nodes, strings.Split(settings["OP_BATCHER_ROLLUP_RPC"], ",")...),
 			Builders: append(configs[chain].Builders, strings.FieldsFunc(settings["OP_BATCHER_THROTTLE_ADDITIONAL_ENDPOINTS"], func(c rune) bool { return c == ',' })...),
+			AltDA: altda.CLIConfig{
+				Enabled: settings["OP_BATCHER_ALTDA_ENABLED"] == "true", DAServerURL: settings["OP_BATCHER_ALTDA_DA_SERVER"], GenericDA: settings["OP_BATCHER_ALTDA_DA_SERVICE"] == "true",
+			},
 		}
 	}
 	if !found {

@@ -97,7 +97,7 @@ func commonWithout(left ...cli.Flag) []cli.Flag {
 }
 
 var upFlags = slices.Concat(commonFlags, []cli.Flag{
-	chainsFlag, setsFlag, stateFlag, archiveFlag, abiFlag, consoleFlag, karstInFlag, lagoonInFlag, leanGenesisFlag, noLegacyFlag, noBatcherFlag, p2pFlag, streamsFlag, encryptedFlag, relaysFlag, orderFlag, bundleOrderFlag, bundleShareFlag, loadFlag, forFlag, l1PortFlag, beaconPortFlag, l2PortFlag, nodePortFlag, sequencerPortFlag, statusPortFlag, metricsPortFlag, freePortsFlag, bundlesFlag,
+	chainsFlag, setsFlag, kindsFlag, stateFlag, archiveFlag, abiFlag, consoleFlag, karstInFlag, lagoonInFlag, leanGenesisFlag, noLegacyFlag, noBatcherFlag, p2pFlag, streamsFlag, encryptedFlag, relaysFlag, orderFlag, bundleOrderFlag, bundleShareFlag, loadFlag, forFlag, l1PortFlag, beaconPortFlag, l2PortFlag, nodePortFlag, sequencerPortFlag, statusPortFlag, metricsPortFlag, freePortsFlag, bundlesFlag,
 }, []cli.Flag{gatewayClientFlag})
 
 var indexFlag = &cli.IntFlag{Name: "index", Usage: "Which operator, from 0."}

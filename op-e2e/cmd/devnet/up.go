@@ -30,6 +30,10 @@ func up(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	kinds, err := readKinds(c, chains)
+	if err != nil {
+		return err
+	}
 	ports, err := parsePorts(c, chains)
 	if err != nil {
 		return err
@@ -72,7 +76,12 @@ func up(c *cli.Context) error {
 	cfg.Streams, cfg.Relays, cfg.Encrypted = c.Bool(streamsFlag.Name), relays, c.Bool(encryptedFlag.Name)
 	cfg.Order, cfg.BundleOrder, cfg.BundleShare, cfg.LeanGenesis = fills, order, share, c.Bool(leanGenesisFlag.Name)
 	cfg.State, cfg.Archive, cfg.ABIs = state, c.Bool(archiveFlag.Name), c.StringSlice(abiFlag.Name)
-	cfg.Sets = sets
+	cfg.Sets, cfg.Kinds, cfg.BlockTimes = sets, kinds.Kinds, kinds.BlockTimes
+	if !c.IsSet(l1BlockTimeFlag.Name) { // no rollup may be slower than L1
+		for _, seconds := range kinds.BlockTimes {
+			cfg.L1BlockTime = max(cfg.L1BlockTime, seconds)
+		}
+	}
 	out := c.App.Writer
 	fmt.Fprintln(out, "starting L1, execution clients, op-node, batchers and proposer; data in "+cfg.Dir)
 	return devnet.Run(c.Context, cfg, func(ctx context.Context, d *devnet.Devnet) error {
@@ -138,6 +147,9 @@ func printEndpoints(w io.Writer, d *devnet.Devnet, logFile string, noBatcher boo
 		row(fmt.Sprintf("client of chain %d", id), e.Chains[id].RPC)
 		row(fmt.Sprintf("op-node of chain %d", id), e.Chains[id].Node)
 		row(fmt.Sprintf("portal of chain %d, on L1", id), e.Chains[id].Portal.Hex())
+		if url := e.Chains[id].DAServer; url != "" {
+			row(fmt.Sprintf("DA server of chain %d", id), url)
+		}
 		if url := e.Chains[id].Stream; url != "" {
 			row(fmt.Sprintf("Subblocks of chain %d", id), url)
 		}
