@@ -3,6 +3,7 @@
 //   - listen: TLS, limits on connections, and who may call what.
 //   - tcp: connections that notice a lost machine.
 //   - jsonrpc: the connection to execution clients, over WebSocket or IPC.
+//   - atonce: the call by which a leader has an engine include several transactions at once.
 //   - pulse: whether a slow server still answers.
 //   - txsize: transactions whose numbers are too long to work on.
 //   - redact: URLs without credentials.

@@ -34,6 +34,10 @@ func (s *Session) Include(ctx context.Context, tx *types.Transaction) (SessionRe
 	if err := s.usable(); err != nil {
 		return SessionResult{}, err
 	}
+	return s.include(ctx, tx)
+}
+
+func (s *Session) include(ctx context.Context, tx *types.Transaction) (SessionResult, error) {
 	if err := s.checkLimits(tx); err != nil {
 		return SessionResult{Tx: tx, Err: err}, nil
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/atonce"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginefake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/second"
@@ -33,6 +34,10 @@ func (echoEngine) Storage(_ context.Context, _ common.Address, keys []common.Has
 
 func (echoSession) Probe(ctx context.Context, call engine.Call) (engine.Probed, error) {
 	return engine.Probed{Input: call.Data, Stopped: engine.IsTraced(ctx) && engine.IsLate(ctx)}, nil
+}
+
+func (echoSession) IncludeAll(_ context.Context, b atonce.Batch) (atonce.Outcome[engine.TxResult], error) {
+	return atonce.Outcome[engine.TxResult]{Before: uint64(len(b.Txs))}, nil
 }
 
 // Slots and simulations use a chain's Engine. The compiler does not notice if a wrapper on the way to op-geth hides an
@@ -63,4 +68,8 @@ func TestOptionalMethods(t *testing.T) {
 	p, err := engine.Probe(engine.Hurried(engine.Traced(ctx), func() bool { return true }), s, engine.Call{Data: []byte{1}})
 	require.NoError(t, err)
 	require.Equal(t, engine.Probed{Input: []byte{1}, Stopped: true}, p)
+
+	ran, err := atonce.IncludeAll(ctx, s, atonce.Batch{Txs: make([]atonce.Tx, 3)})
+	require.NoError(t, err)
+	require.EqualValues(t, 3, ran.Before)
 }

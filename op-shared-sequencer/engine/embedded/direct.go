@@ -111,13 +111,14 @@ func (d *direct) Open(ctx context.Context, parent eth.BlockID, attrs *eth.Payloa
 	return s, nil
 }
 
-func (d *direct) openSession(ctx context.Context, parent eth.BlockID, attrs *eth.PayloadAttributes) (*local.Session, error) {
+func (d *direct) openSession(ctx context.Context, parent eth.BlockID, attrs *eth.PayloadAttributes) (*session, error) {
 	leave, err := d.Enter(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer leave()
-	s, err := local.Open(ctx, d, d.eth.Miner(), d.eth.BlockChain().Config(), parent.Hash, attrs)
+	h := &host{direct: d}
+	s, err := local.Open(ctx, h, d.eth.Miner(), d.eth.BlockChain().Config(), parent.Hash, attrs)
 	if err != nil {
 		return nil, err
 	}
@@ -128,7 +129,7 @@ func (d *direct) openSession(ctx context.Context, parent eth.BlockID, attrs *eth
 		return nil, fmt.Errorf("%w: it is stopping", engine.ErrUnavailable)
 	}
 	d.open[s] = struct{}{}
-	return s, nil
+	return &session{s, h.batches}, nil
 }
 
 // Seal makes the block and keeps it for Insert.

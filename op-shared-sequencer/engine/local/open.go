@@ -48,6 +48,9 @@ func Open(ctx context.Context, host Host, m *miner.Miner, cfg *params.ChainConfi
 		raw[i] = tx
 	}
 	s.forced = toResults(forced, raw)
+	if host, ok := host.(batchHost); ok {
+		host.ServeBatches(s.includeAll)
+	}
 	return s, nil
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/atonce"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -226,6 +227,11 @@ type session struct {
 // Probe implements engine.Prober.
 func (s *session) Probe(ctx context.Context, call engine.Call) (engine.Probed, error) {
 	return engine.Probe(ctx, s.Session, call)
+}
+
+// IncludeAll implements atonce.Includer.
+func (s *session) IncludeAll(ctx context.Context, b atonce.Batch) (atonce.Outcome[engine.TxResult], error) {
+	return atonce.IncludeAll(ctx, s.Session, b)
 }
 
 // Market implements engine.MarketReader.

@@ -329,7 +329,7 @@ func (e *Engine) openSession(ctx context.Context, parent eth.BlockID, attrs *eth
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.open[s] = attrs
-	return &session{s, e, h}, nil
+	return &session{s, h.batches, e, h}, nil
 }
 
 // readable makes the parent canonical, if it is not: clients do not give the state of other blocks.

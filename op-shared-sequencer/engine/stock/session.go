@@ -8,6 +8,7 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/atonce"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/local"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -16,6 +17,7 @@ import (
 // session is a block under construction.
 type session struct {
 	*local.Session
+	atonce.Includer[engine.TxResult]
 	e    *Engine
 	host *host
 }
@@ -25,6 +27,8 @@ type host struct {
 	*Engine
 	runner *runner
 	stated sequence.Seal // by the leader; zero: this operator leads
+
+	batches atonce.Func[engine.TxResult]
 }
 
 func (h *host) Enter(ctx context.Context) (func(), error) { return h.EnterFor(ctx, local.Obliged) }
@@ -46,6 +50,8 @@ func (h *host) EnterFor(ctx context.Context, p local.Purpose) (leave func(), err
 }
 
 func (h *host) RecallSender(tx *types.Transaction) { h.senders.recall(tx) }
+
+func (h *host) ServeBatches(f atonce.Func[engine.TxResult]) { h.batches = f }
 
 func (h *host) Seal(ctx context.Context, s *local.Session) (*eth.ExecutionPayloadEnvelope, error) {
 	return h.seal(ctx, s, h.stated)
