@@ -17,6 +17,7 @@
 // finds those calls by simulation, and a miss is a search that does not end in inclusion.
 // Wallets' transactions run after the bundles, and each side gets half the time (passes.go). Package walletqueue decides their
 // order, and who answers for a miss (wallets.go). One waits for what it is known to lack (needs.go), or else is searched (search.go).
+// The leader first tries the calls that its gateway has found (sketch.go).
 //
 // Fills run on all chains in parallel. Relays of earlier slots' messages head each fill, so that full blocks have room for them.
 //

@@ -92,12 +92,18 @@ type execution struct {
 	mark      executor.Mark
 	// points has a savepoint for each of the work's chains that it has entered. They stay open if the bundle is kept, like the
 	// subblock's own: releasing one would cost a round trip, and the block's gas bounds what they hold.
-	points []engine.Savepoint
+	points []savepoint
+}
+
+type savepoint struct {
+	chain sequence.ChainID
+	engine.Savepoint
 }
 
 // wallet is what a leader knows of a wallet's transaction.
 type wallet struct {
 	measure           *fees.Measure          // may be nil
+	sketched          *sketched              // nil unless it follows that measure's sketch
 	ceiling           func(gas uint64) error // of its search
 	abort             *synccall.Abort        // of an earlier search, after which it runs alone
 	mustPay           bool                   // that search was binding
@@ -119,21 +125,23 @@ func (x *execution) enter(ctx context.Context, ties bool) error {
 			return outcome.New(outcome.Hindered, id, "%v", why)
 		}
 	}
+	if x.sketched != nil { // its one call to each engine takes them
+		return nil
+	}
 	for _, id := range x.work.Chains[len(x.points):] {
 		point, err := x.Blocks[id].Session.Savepoint(ctx)
 		if err != nil {
 			return &ChainError{id, fmt.Errorf("taking a savepoint: %w", err)}
 		}
-		x.points = append(x.points, point)
+		x.points = append(x.points, savepoint{id, point})
 	}
 	return nil
 }
 
 func (x *execution) undo(ctx context.Context) error {
-	for i, point := range x.points {
-		id := x.work.Chains[i]
-		if err := x.Blocks[id].Session.Rollback(ctx, point); err != nil {
-			return &ChainError{id, fmt.Errorf("rolling a bundle back: %w", err)}
+	for _, point := range x.points {
+		if err := x.Blocks[point.chain].Session.Rollback(ctx, point.Savepoint); err != nil {
+			return &ChainError{point.chain, fmt.Errorf("rolling a bundle back: %w", err)}
 		}
 	}
 	if len(x.points) == 0 { // it has not begun
@@ -242,19 +250,11 @@ func causeOf(bad *executor.MessageError) outcome.Cause {
 
 // execute runs one transaction of an item.
 func (x *execution) execute(ctx context.Context, index int, it *sequence.BundleItem, raw []byte) (engine.TxResult, error) {
-	id, role := it.Chain, fees.Own
+	id := it.Chain
 	if err := x.late(index, id, "the bundle did"); err != nil {
 		return engine.TxResult{}, err
 	}
-	switch hash := crypto.Keccak256Hash(raw); {
-	case it.Relay():
-		role = fees.Operator
-	case index == leading:
-		role = fees.Followed
-	case hash == x.bundle.Terms.Followed() || slices.Contains(x.public, hash):
-		role = fees.Public
-	}
-	r, err := x.metered(ctx, index, x.Blocks[id], role, raw)
+	r, err := x.metered(ctx, index, x.Blocks[id], x.roleOf(index, it, raw), raw)
 	switch {
 	case err != nil:
 		return r, &ChainError{id, fmt.Errorf("executing a transaction of a bundle: %w", err)}
@@ -274,6 +274,18 @@ func (x *execution) execute(ctx context.Context, index int, it *sequence.BundleI
 	return r, nil
 }
 
+func (x *execution) roleOf(index int, it *sequence.BundleItem, raw []byte) fees.Role {
+	switch hash := crypto.Keccak256Hash(raw); {
+	case it.Relay():
+		return fees.Operator
+	case index == leading:
+		return fees.Followed
+	case hash == x.bundle.Terms.Followed() || slices.Contains(x.public, hash):
+		return fees.Public
+	}
+	return fees.Own
+}
+
 // decoded returns an empty transaction for what is none.
 func decoded(raw []byte) *types.Transaction {
 	if tx := new(types.Transaction); tx.UnmarshalBinary(raw) == nil {
@@ -285,7 +297,7 @@ func decoded(raw []byte) *types.Transaction {
 // metered runs a transaction, and adds it to the work if its block takes it.
 func (x *execution) metered(ctx context.Context, index int, b *Block, role fees.Role, raw []byte) (res engine.TxResult, err error) {
 	var before, after engine.Account
-	metered := x.Metered && b.FeeRecipient != (common.Address{})
+	metered := x.meters(b)
 	if metered {
 		if before, err = b.Session.Account(ctx, b.FeeRecipient); err != nil {
 			return res, fmt.Errorf("reading the fee recipient's balance: %w", err)
@@ -301,14 +313,22 @@ func (x *execution) metered(ctx context.Context, index int, b *Block, role fees.
 		if after, err = b.Session.Account(ctx, b.FeeRecipient); err != nil {
 			return res, fmt.Errorf("reading the fee recipient's balance: %w", err)
 		}
-		tx.Transfer = new(big.Int).Sub(after.Balance, before.Balance)
-		// A single transaction cannot pay the same ether twice, and any callee can have a vault pay out.
-		if tx.Transfer.Sub(tx.Transfer, tx.Tip).Sign() < 0 && (len(x.bundle.Items) == 1 || x.bundle.Intent() != nil) {
-			tx.Transfer = common.Big0
-		}
+		tx.Transfer = x.transferOf(&tx, new(big.Int).Sub(after.Balance, before.Balance))
 	}
 	x.work.Txs = append(x.work.Txs, tx)
 	return res, err
+}
+
+func (x *execution) meters(b *Block) bool { return x.Metered && b.FeeRecipient != (common.Address{}) }
+
+// transferOf is what the fee recipient has gained by a transaction, beside its tip.
+func (x *execution) transferOf(tx *fees.Tx, gained *big.Int) *big.Int {
+	transfer := new(big.Int).Sub(gained, tx.Tip)
+	// A single transaction cannot pay the same ether twice, and any callee can have a vault pay out.
+	if transfer.Sign() < 0 && (len(x.bundle.Items) == 1 || x.bundle.Intent() != nil) {
+		return common.Big0
+	}
+	return transfer
 }
 
 // last is the transaction that has just run.

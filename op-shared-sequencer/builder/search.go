@@ -17,7 +17,7 @@ import (
 type search struct {
 	walletTx
 	cover        walletqueue.Cover
-	began, until time.Time // until is the end of the queue's time
+	began, until time.Time // until is the end of the queue's time; a failed sketch moves both
 	kept         []Kept
 
 	doubtsPrice bool      // by its measure it lacks the price, so a miss does not refute that measure
@@ -44,9 +44,13 @@ func (s *search) isLate(d *draft) bool {
 	return now.After(s.until) && (pressed || now.Sub(s.began) > share)
 }
 
-func (s *search) run(ctx context.Context, a *attempts) (walletqueue.Result, error) {
-	x, within := s.begin(a)
-	o, err := x.try(ctx, within)
+func (s *search) run(ctx context.Context, a *attempts, sketches *walletqueue.Sketches) (walletqueue.Result, error) {
+	var within limits
+	x, o, err := s.trySketch(ctx, a, sketches)
+	if err == nil && o == nil {
+		x, within = s.begin(a)
+		o, err = x.try(ctx, within)
+	}
 	if err == nil && s.mustRunAlone(x, o) {
 		x, within = s.begin(a)
 		x.abort = &synccall.Abort{Reason: o.Reason}

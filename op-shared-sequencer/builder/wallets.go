@@ -34,6 +34,7 @@ type walletHistory struct {
 	pause  walletqueue.Pause
 
 	missed     bool // its measure has proved wrong
+	misled     bool // its sketch has failed
 	notReady   bool // a read has found a gap before it, or too little ether
 	priceTried bool // a search has confirmed that it lacks the price
 }
@@ -275,7 +276,7 @@ func (w *wallets) attempt(ctx context.Context, s *search) (_ walletqueue.Result,
 		s.history.pause.AfterRead(w.draft.Slot)
 		return walletqueue.Read, err
 	}
-	return s.run(ctx, w.attempts)
+	return s.run(ctx, w.attempts, &w.memory.queue.Sketches)
 }
 
 // coverDoubt finds a cover for a search that will probably miss, and so must not bind. It spares the sender's ticket if it can.

@@ -24,7 +24,8 @@ func (e *Entry) Measure() *fees.Measure { return e.measure }
 func (e *Entry) Runnable() bool { return e.runnable }
 
 // AttachMeasure gives a measure to a wallet transaction that came without one, or lost it in a restart. It reports whether the
-// bundle had one already, which it then keeps. The pool keeps no measure of a bundle that it does not have.
+// bundle had one already, which it then keeps. That one gets the sketch if it has none.
+// The pool keeps no measure of a bundle that it does not have.
 func (p *Pool) AttachMeasure(bundle common.Hash, measure *fees.Measure) (had bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -37,9 +38,14 @@ func (m *memory) attachMeasure(bundle common.Hash, measure *fees.Measure) (had b
 		return false
 	}
 	had = r.entry.measure != nil
-	if !had && measure != nil {
+	switch {
+	case measure == nil:
+	case !had:
 		r.entry = new(*r.entry) // a builder may be reading the old one
 		r.entry.setMeasure(measure)
+	case r.entry.measure.Sketch == nil && measure.Sketch != nil:
+		r.entry = new(*r.entry)
+		r.entry.measure = r.entry.measure.WithSketch(measure.Sketch)
 	}
 	return had
 }

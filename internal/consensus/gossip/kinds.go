@@ -30,6 +30,7 @@ const (
 	Measure
 	Quotes
 	Forecast
+	Sketch
 
 	lastUnframed = Envelope
 )

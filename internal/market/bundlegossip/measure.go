@@ -2,10 +2,12 @@ package bundlegossip
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/rlp"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/gossip"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
@@ -26,7 +28,34 @@ func encodeMeasure(e *bundlepool.Entry) []byte {
 	return data
 }
 
+func encodeSketch(e *bundlepool.Entry) []byte {
+	return slices.Concat([]byte{gossip.SketchFormat}, e.Hash[:], e.Measure().Sketch)
+}
+
+// takeSketch accepts the format [1], a bundle's hash [32] and its sketch, which a leader decodes only when it follows it.
+func (g Receiver) takeSketch(data []byte) error {
+	const header = 1 + common.HashLength
+	if size := len(data) - header; size <= 0 || size > fees.MaxSketchBytes {
+		return fmt.Errorf("%w: a sketch of %d bytes, expected 1 to %d", cometbft.ErrNotNow, size, fees.MaxSketchBytes)
+	}
+	bundle, sketch := common.Hash(data[1:header]), slices.Clone(data[header:])
+	if g.sketches.Contains(bundle) {
+		return cometbft.ErrKnown
+	}
+	g.sketches.Add(bundle, sketch)
+	if measure, ok := g.received.Peek(bundle); ok { // it was faster, by way of a node that drops sketches
+		measure = measure.WithSketch(sketch)
+		g.received.Add(bundle, measure)
+		g.Pool.AttachMeasure(bundle, measure)
+	}
+	return nil
+}
+
+// takeMeasure accepts a measure, or its sketch.
 func (g Receiver) takeMeasure(data []byte) error {
+	if gossip.KindOfMeasure(data) == gossip.Sketch {
+		return g.takeSketch(data)
+	}
 	var m measured
 	if err := rlp.DecodeBytes(data, &m); err != nil {
 		return fmt.Errorf("%w: a measure: %w", cometbft.ErrGarbage, err)
@@ -37,6 +66,7 @@ func (g Receiver) takeMeasure(data []byte) error {
 	if g.received.Contains(m.Bundle) {
 		return cometbft.ErrKnown
 	}
+	m.Measure.Sketch, _ = g.sketches.Peek(m.Bundle)
 	g.received.Add(m.Bundle, &m.Measure) // before the pool is asked, so that a concurrent submit cannot miss it
 	if had := g.Pool.AttachMeasure(m.Bundle, &m.Measure); had {
 		return cometbft.ErrKnown

@@ -46,6 +46,7 @@ type Receiver struct {
 
 	// received has the newest measures, as each is a message of its own and may be ahead of its submission. Attach makes it.
 	received *lru.Cache[common.Hash, *fees.Measure]
+	sketches *lru.Cache[common.Hash, []byte] // likewise, as each may be ahead of its measure
 }
 
 // messageOverhead is more than a message between operators adds to its bundle.
@@ -54,6 +55,7 @@ const messageOverhead = 1 << 10
 // Attach has a rotation hand over what peers send, and ask for what a peer gets when it connects.
 func (g Receiver) Attach(cfg *cometbft.Config) {
 	g.received = lru.NewCache[common.Hash, *fees.Measure](maxReceived)
+	g.sketches = lru.NewCache[common.Hash, []byte](maxReceived)
 	cfg.OnBundle, cfg.OnSubmission, cfg.OnCancel, cfg.OnEnvelope = g.take, g.takeSubmission, g.cancel, g.takeEnvelope
 	cfg.OnMeasure, cfg.Measures = g.takeMeasure, func() [][]byte { return measures(g.Pool) }
 	cfg.Bundles = func() [][]byte { return waiting(g.Pool) }

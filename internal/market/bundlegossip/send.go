@@ -62,7 +62,10 @@ func (p *Sender) share(hash common.Hash, b *sequence.Bundle) error {
 	}
 	var err error
 	if e, ok := p.Get(hash); ok && e.Measure() != nil {
-		err = p.Others.BroadcastMeasure(encodeMeasure(e))
+		if e.Measure().Sketch != nil {
+			err = p.Others.BroadcastMeasure(encodeSketch(e))
+		}
+		err = errors.Join(err, p.Others.BroadcastMeasure(encodeMeasure(e)))
 	}
 	return errors.Join(err, p.Others.BroadcastSubmission(waits[0].Encode()))
 }

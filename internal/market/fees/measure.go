@@ -22,6 +22,18 @@ type Measure struct {
 	Search  uint64     // gas that finding its calls takes
 	Advance *big.Int   // ether that comes home
 	Repaid  *big.Int   // what it gives the router for the operator
+	// Sketch has its calls, for synccall.Discovery.Follow. It may be nil, and travels in a message of its own.
+	Sketch []byte `rlp:"-"`
+}
+
+// MaxSketchBytes bounds Measure.Sketch.
+const MaxSketchBytes = 2 << 10
+
+// WithSketch returns a copy that has a sketch.
+func (m *Measure) WithSketch(sketch []byte) *Measure {
+	sketched := *m
+	sketched.Sketch = sketch
+	return &sketched
 }
 
 // Measured is one transaction of a Measure.

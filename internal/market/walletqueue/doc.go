@@ -11,6 +11,7 @@
 //     allowance is spent.
 //   - To keep out a transaction that binds or has a ticket, strangers must outbid it on its own chain, and pay.
 //   - Searches that nobody pays for take at most a quarter of a leader's time.
+//   - Failed sketches are nobody's miss. Beyond what other sketches save, they take a sixteenth of a leader's time ([Sketches]).
 //   - In a lasting flood there is a going tip, which gateways quote.
 //
 // A [Queue] lasts as long as its leader. Each pass over the waiting transactions has a [Line].

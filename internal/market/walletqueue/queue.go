@@ -31,6 +31,8 @@ const (
 
 // Queue is what a leader keeps from one turn to the next. The zero value is ready. Only GoingTip may be called concurrently.
 type Queue struct {
+	Sketches Sketches
+
 	missed   time.Duration // that the allowance has paid for, and not got back yet
 	escaped  time.Duration // likewise, of binding searches that have ended unpaid, through cold state or a lost round
 	overrun  time.Duration // that paid searches have taken beyond the queue's time, and not repaid yet
@@ -63,6 +65,7 @@ func (q *Queue) BeginTurn(now time.Time, length time.Duration) {
 	q.missed = max(0, q.missed-length/unpaidShare)
 	q.escaped = max(0, q.escaped-length/unpaidShare)
 	q.overrun = max(0, q.overrun-length/overrunShare)
+	q.Sketches.repay(length / sketchShare)
 }
 
 // EndTurn takes the chains that had a block in a turn, and the transactions that were left out for lack of time.

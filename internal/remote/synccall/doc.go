@@ -3,6 +3,7 @@
 //
 //   - One search serves both routers (discover.go). engine.Probe runs a chain's part, and stops where the router says what the
 //     tape lacks. Each run starts from the beginning, so the work is quadratic in the calls, and has a limit in gas.
+//   - A leader first tries what a gateway's search has found, and searches only if that fails (sketch.go).
 //   - A bracket includes the chains that it calls (builder/plans.go). If one has no block in the slot, the bundle waits for a
 //     slot that has it.
 //   - Voters do not repeat the search. They run the carriers like any steps, check that these are exactly those of one plan

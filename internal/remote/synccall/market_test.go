@@ -24,6 +24,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/quotes"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/atonce"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
@@ -73,6 +74,11 @@ type market struct {
 	budget    float64 // the level that lowBudget holds
 	coldAbove uint64  // gas of a run on chain B that meets cold state; 0: none does
 	slowReads bool    // of the strangers' accounts, so that a few stand for a full pool
+
+	batchTime time.Duration // that a batch on chain A takes, beside its gas
+	// Calls by the leaders. A whole batch has had a result for each transaction.
+	probes, batches, wholeBatches atomic.Int64
+	batchesTook                   atomic.Int64 // nanoseconds, for their gas
 }
 
 // trouble is something that no stranger has caused.
@@ -184,12 +190,29 @@ type troubled struct {
 }
 
 func (s troubled) Probe(ctx context.Context, call engine.Call) (engine.Probed, error) {
+	s.m.probes.Add(1)
 	run, err := s.timed.Probe(ctx, call)
 	tooHeavy := s.m.coldAbove > 0 && run.GasUsed > s.m.coldAbove
 	if s.called && (tooHeavy || s.m.trouble == coldState) {
 		run.Err = engine.ErrCold
 	}
 	return run, err
+}
+
+func (s troubled) IncludeAll(ctx context.Context, b atonce.Batch) (atonce.Outcome[engine.TxResult], error) {
+	ran, err := s.timed.IncludeAll(ctx, b)
+	s.m.batches.Add(1)
+	s.m.batchesTook.Add(int64(gasOf(b, ran) * 1000 / s.megagas))
+	if len(ran.Results) == len(b.Txs) {
+		s.m.wholeBatches.Add(1)
+	}
+	tooHeavy := s.m.coldAbove > 0 && gasOf(b, ran) > s.m.coldAbove
+	if !s.called {
+		s.clock.AdvanceTime(s.m.batchTime)
+	} else if tooHeavy || s.m.trouble == coldState {
+		ran.Results = nil
+	}
+	return ran, err
 }
 
 func (s troubled) Account(ctx context.Context, at common.Address) (engine.Account, error) {

@@ -25,7 +25,7 @@ func (d *Discovery) measure(own *engine.Probed, searched uint64) (*fees.Measure,
 		return m, nil
 	}
 	user, runs := m.Txs[0], append([]*engine.Probed{d.opened, own, d.closed}, d.Runs[1:]...)
-	m.Txs = nil
+	m.Txs, m.Sketch = nil, d.sketch()
 	for place, at := range d.Plan.Places {
 		calls, err := d.Plan.Part(d.Subject, place)
 		if err != nil {

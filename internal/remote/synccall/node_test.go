@@ -36,6 +36,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/calltree"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/gateway"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/atonce"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	watched "github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
@@ -94,6 +95,7 @@ type rollup struct {
 	watched *watched.Chain // its engine is behind the wires
 	wires   *wires
 	head    engine.BlockInfo
+	builds  engine.Engine // has the leader's sessions
 	session engine.Session
 }
 
@@ -143,6 +145,23 @@ func (s timed) Include(ctx context.Context, tx []byte) (engine.TxResult, error) 
 	r, err := s.Session.Include(ctx, tx)
 	s.took(r.GasUsed)
 	return r, err
+}
+
+func (s timed) IncludeAll(ctx context.Context, b atonce.Batch) (atonce.Outcome[engine.TxResult], error) {
+	ran, err := atonce.IncludeAll(ctx, s.Session, b)
+	s.took(gasOf(b, ran))
+	return ran, err
+}
+
+// gasOf takes a transaction that was not as expected to have used its limit.
+func gasOf(b atonce.Batch, ran atonce.Outcome[engine.TxResult]) (gas uint64) {
+	for _, r := range ran.Results {
+		gas += r.GasUsed
+	}
+	if tx, next := new(types.Transaction), len(ran.Results); next < len(b.Txs) && tx.UnmarshalBinary(b.Txs[next].Raw) == nil {
+		gas += tx.Gas()
+	}
+	return gas
 }
 
 func (s timed) Fill(ctx context.Context, opts engine.FillOptions) ([]engine.TxResult, *engine.Savepoint, error) {
@@ -295,6 +314,7 @@ func (n *node) startRollup(id uint64) *rollup {
 	n.t.Cleanup(func() { require.NoError(n.t, r.Close()) })
 	r.client, r.head = must(ethclient.Dial(r.HTTPEndpoint())), must(r.Engine().Head(n.ctx))
 	r.watched = watched.New(r.ID, watched.Config{Engine: r.Engine(), Rollup: r.Rollup}, &watched.Env{Ctx: n.ctx, Clock: n.clock, Log: quiet})
+	r.builds = r.Engine()
 	r.wires = newWires(n.t, r.HTTPEndpoint(), r.AuthHTTPEndpoint())
 	r.watched.Engine = must(engine.Dial(n.ctx, quiet, r.Rollup, r.wires.auth, jwtSecret, engine.Options{CallTimeout: time.Hour}))
 	n.t.Cleanup(r.watched.Engine.Close)
@@ -390,7 +410,7 @@ func (n *node) open() {
 		attrs := r.Attributes(r.head)
 		attrs.PrevRandao[1] = n.reorgs
 		attrs.Transactions[0] = must(l1Info(r.head.Number).MarshalBinary())
-		r.session, parents[r.ID] = must(r.Engine().Open(n.ctx, r.head.ID(), attrs)), r.head.ID()
+		r.session, parents[r.ID] = must(r.builds.Open(n.ctx, r.head.ID(), attrs)), r.head.ID()
 		if !r.watched.Aside() { // as in slots.Env.Beside
 			state.Blocks[r.ID] = dryrun.Block{Chain: r.watched, Parent: r.head.ID(), Attributes: attrs, Share: 50}
 		}
@@ -399,6 +419,14 @@ func (n *node) open() {
 	n.task.Check = n.exec.Begin(n.slot, parents)
 	n.pool.Advance(n.slot)
 	n.runner.Opened(state)
+}
+
+// buildOn gives the leader other engines for chains A and B. The open slot must be empty.
+func (n *node) buildOn(engineOf func(*rollup) engine.Engine) {
+	for _, id := range []uint64{chainA, chainB} {
+		n.rollups[id].builds = engineOf(n.rollups[id])
+	}
+	n.open()
 }
 
 // subblock has one agreed on, with the product's times for an operator that is alone.
@@ -428,8 +456,8 @@ func (n *node) seal() {
 	for _, r := range n.rollups {
 		n.records[r.head.Hash] = &ledger.Record{Subblocks: n.agreed}
 		hash := must(r.session.Seal(n.ctx)).ExecutionPayload.BlockHash
-		require.NoError(n.t, r.Engine().Insert(n.ctx, hash))
-		require.NoError(n.t, r.Engine().SetHead(n.ctx, hash, common.Hash{}, common.Hash{}))
+		require.NoError(n.t, r.builds.Insert(n.ctx, hash))
+		require.NoError(n.t, r.builds.SetHead(n.ctx, hash, common.Hash{}, common.Hash{}))
 		r.head, r.session = must(r.Engine().Head(n.ctx)), nil
 		require.NoError(n.t, r.Backend().TxPool().Sync())
 	}

@@ -32,6 +32,7 @@ const (
 type wires struct {
 	public, auth string // URLs
 	held         atomic.Int64
+	sessionCalls atomic.Int64
 
 	mu sync.Mutex
 	ailments
@@ -83,6 +84,9 @@ func (w *wires) suffer(a ailments) {
 	w.ailments = a
 }
 
+var withoutNewerMethods = strings.NewReplacer(
+	"engine_poolOffer", "engine_unknown", "engine_watchCall", "engine_unknown", "engine_sessionIncludeAll", "engine_unknown", `"unlimited"`, `"unknown"`)
+
 var newestTags = regexp.MustCompile(`"latest"|"pending"`)
 
 // intercept answers a request, or returns the body to pass on.
@@ -95,6 +99,9 @@ func (w *wires) intercept(out http.ResponseWriter, r *http.Request, public bool)
 	json.Unmarshal(body, &call)
 	if call.Method == "engine_sessionDiscard" { // it comes at any time, and would take a draw
 		return body
+	}
+	if strings.HasPrefix(call.Method, "engine_session") {
+		w.sessionCalls.Add(1)
 	}
 	answer := func(rest string) { fmt.Fprintf(out, `{"jsonrpc":"2.0","id":%s,%s}`, call.ID, rest) }
 	w.mu.Lock()
@@ -125,7 +132,7 @@ func (w *wires) intercept(out http.ResponseWriter, r *http.Request, public bool)
 	case kind == otherClient && !public && call.Method == "eth_uninstallFilter":
 		answer(`"result":false`)
 	case kind == oldRelease:
-		return []byte(strings.NewReplacer("engine_poolOffer", "engine_unknown", "engine_watchCall", "engine_unknown", `"unlimited"`, `"unknown"`).Replace(string(body)))
+		return []byte(withoutNewerMethods.Replace(string(body)))
 	default:
 		return body
 	}

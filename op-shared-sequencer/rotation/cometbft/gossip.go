@@ -53,7 +53,7 @@ func (a *app) rows() []gossip.Row {
 		{Kind: gossip.Shares, Inline: true, Flooded: true, Handle: gossip.Content(a.takeShares), Welcome: a.shares},
 		waitingRow(gossip.Envelope, cfg.OnEnvelope, cfg.Lane.Waiting),
 		waitingRow(gossip.Bundle, cfg.OnBundle, cfg.Bundles),
-		waitingRow(gossip.Measure, cfg.OnMeasure, cfg.Measures),
+	}, gossip.MeasureRows(cfg.OnMeasure, cfg.Measures), []gossip.Row{
 		waitingRow(gossip.Submission, cfg.OnSubmission, cfg.Submissions),
 		waitingRow(gossip.Cancel, cfg.OnCancel, nil),
 	})
@@ -144,9 +144,9 @@ func (r *Rotation) BroadcastSubmission(submission []byte) error {
 	return r.app.gossip.Broadcast(gossip.Submission, submission)
 }
 
-// BroadcastMeasure sends what a wallet's transaction needs, ahead of its submission.
+// BroadcastMeasure sends what a wallet's transaction needs, ahead of its submission. That is its measure, or the sketch of its calls.
 func (r *Rotation) BroadcastMeasure(measure []byte) error {
-	return r.app.gossip.Broadcast(gossip.Measure, measure)
+	return r.app.gossip.Broadcast(gossip.KindOfMeasure(measure), measure)
 }
 
 // BroadcastCancel sends a cancellation of a bundle to the other operators.
