@@ -188,6 +188,15 @@ func (w *pair) call(from uint64, callee drawnContract) func(*program.Program) {
 	}
 }
 
+// changeState sets some switches in the open blocks, where no gateway sees that.
+func (w *pair) changeState() {
+	for range w.Intn(12) {
+		c := w.contracts[w.Intn(len(w.contracts))]
+		input := slices.Concat(common.Hash{31: byte(w.Intn(switches))}.Bytes(), common.Hash{31: byte(w.Intn(2))}.Bytes())
+		w.both(func(m *market) { m.does(c.chain, c.at, input) })
+	}
+}
+
 // turn measures some transactions, changes the state, and has both operators make a block.
 func (w *pair) turn() {
 	var txs []*types.Transaction
@@ -198,11 +207,7 @@ func (w *pair) turn() {
 		txs = append(txs, w.sketching.around(chainA, o, measure.WithSketch(w.sketchFor(measure)), 8))
 		w.searching.around(chainA, o, measure.WithSketch(nil), 8)
 	}
-	for range w.Intn(12) {
-		c := w.contracts[w.Intn(len(w.contracts))]
-		input := slices.Concat(common.Hash{31: byte(w.Intn(switches))}.Bytes(), common.Hash{31: byte(w.Intn(2))}.Bytes())
-		w.both(func(m *market) { m.does(c.chain, c.at, input) })
-	}
+	w.changeState()
 	w.both(func(m *market) {
 		for _, b := range m.task.Blocks {
 			r := m.rollups[uint64(b.Chain)]
