@@ -23,11 +23,12 @@ type runner struct {
 	purpose local.Purpose // of the call in progress
 	e       *Engine
 
-	header  *types.Header // of the block, once a transaction has run
-	running bool          // a transaction may be interrupted
-	singles int           // misses that are still read one by one
-	misses  int           // of runs
-	fetched int           // values that were read in batches
+	header  *types.Header  // of the block, once a transaction has run
+	block   *state.StateDB // that a transaction runs on, or has last
+	running bool           // a transaction may be interrupted
+	singles int            // misses that are still read one by one
+	misses  int            // of runs
+	fetched int            // values that were read in batches
 
 	expected  []*types.Transaction
 	rehearsed map[*types.Transaction]int // how often; maxRehearsals if there is no need for more
@@ -81,6 +82,7 @@ func (r *runner) Run(header *types.Header, db *state.StateDB, tx *types.Transact
 	if r.header == nil {
 		r.header = types.CopyHeader(header)
 	}
+	r.block = db
 	fill := r.purpose == local.FromPool
 	if r.purpose != local.Obliged && r.e.cold.waits(tx, fill, header.Number.Uint64()) {
 		return engine.ErrCold
@@ -189,9 +191,13 @@ func (r *runner) Account(addr common.Address) (*types.StateAccount, error) {
 }
 
 func (r *runner) Storage(addr common.Address, key common.Hash) (common.Hash, error) {
-	v, ok, _, err := find(r.layer, slot{addr, key}, slotsOf)
+	at := slot{addr, key}
+	v, ok, _, err := find(r.layer, at, slotsOf)
 	if err != nil || ok {
 		return v, err
+	}
+	if r.running && isIdleChecksum(r.block, at) {
+		return common.Hash{}, nil
 	}
 	r.miss()
 	return r.reader.Storage(addr, key)

@@ -77,7 +77,10 @@ type coldBench struct {
 
 // newColdBench has a client without the given methods.
 func newColdBench(t *testing.T, without ...string) *coldBench {
-	chain := coldChain()
+	return newColdBenchOn(t, coldChain(), without...)
+}
+
+func newColdBenchOn(t *testing.T, chain *enginetest.Chain, without ...string) *coldBench {
 	cfg := startClient(t, chain)
 	client, err := url.Parse(cfg.Public)
 	require.NoError(t, err)

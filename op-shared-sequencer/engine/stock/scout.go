@@ -166,6 +166,9 @@ func (s *scout) Account(addr common.Address) (*types.StateAccount, error) {
 
 func (s *scout) Storage(addr common.Address, key common.Hash) (common.Hash, error) {
 	at := slot{addr, key}
+	if isIdleChecksum(s.block, at) {
+		return common.Hash{}, nil
+	}
 	was, cached := s.noteSlot(at)
 	if !cached {
 		return common.Hash{}, nil
