@@ -41,6 +41,7 @@ func TestFollowerGetsNoBundles(t *testing.T) {
 		o.prepare = func(_ *fakeMachine, cfg *Config) {
 			take := heard[i].take
 			cfg.OnBundle, cfg.OnSubmission, cfg.OnCancel, cfg.OnEnvelope = take, take, take, take
+			cfg.OnMeasure = take
 			cfg.OnThrottle = func(_ string, data []byte) error { return take(data) }
 			if o == op {
 				cfg.Bundles = func() [][]byte { return [][]byte{[]byte("welcome")} }
@@ -58,15 +59,18 @@ func TestFollowerGetsNoBundles(t *testing.T) {
 	require.NoError(t, op.rotation.BroadcastSubmission([]byte("submission")))
 	require.NoError(t, op.rotation.BroadcastCancel([]byte("cancellation")))
 	require.NoError(t, op.rotation.BroadcastEnvelope([]byte("envelope")))
+	require.NoError(t, op.rotation.BroadcastMeasure([]byte("measure")))
+	require.NoError(t, op.rotation.BroadcastMeasure([]byte("\x01sketch")))
 	shadow.rotation.SendThrottle([]byte("shadow's throttle"))
 	require.NoError(t, shadow.rotation.BroadcastSubmission([]byte("passed on")))
 	follower.rotation.SendThrottle([]byte("throttle"))
 	require.NoError(t, follower.rotation.BroadcastSubmission([]byte("follower's")))
-	want := []string{"welcome", "bundle", "submission", "cancellation", "envelope", "follower's"}
-	c.wait("all messages", func() bool { return len(heard[1].all()) >= len(want) && len(heard[0].all()) >= 3 })
+	require.NoError(t, follower.rotation.BroadcastMeasure([]byte("\x01follower's sketch")))
+	want := []string{"welcome", "bundle", "submission", "cancellation", "envelope", "measure", "\x01sketch", "follower's", "\x01follower's sketch"}
+	c.wait("all messages", func() bool { return len(heard[1].all()) >= len(want) && len(heard[0].all()) >= 4 })
 	c.advance(3) // over the same connections
 	require.ElementsMatch(t, want, heard[1].all())
-	require.ElementsMatch(t, []string{"passed on", "throttle", "follower's"}, heard[0].all())
+	require.ElementsMatch(t, []string{"passed on", "throttle", "follower's", "\x01follower's sketch"}, heard[0].all())
 	require.Empty(t, heard[2].all())
 
 	require.NoError(t, op.rotation.SetPeers(op.peers[:1]))
