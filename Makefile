@@ -179,7 +179,7 @@ test-compose: ## a devnet in containers, up, checked and down
 test-install: ## install, upgrade from the last release (or PREVIOUS=<release or commit>) and remove the package on plain Debian
 test-mixed: bin/testrun ## operators of the last release (or PREVIOUS=<release or commit>) and of this commit in one set
 	@bin/testrun $(ARGS) system/TestMixedVersions
-test-mutations: upstream contracts ## the search among strangers fails without each defence of the wallets' queue (ARGS=<names>)
+test-mutations: upstream contracts ## seeded tests fail without each defence of the wallets' queue and of sketches (ARGS=<names>)
 	@$(GO) run ./ops/mutations $(ARGS)
 test-reth: bin/testrun ## the engines' conformance suite, and system tests of unpatched clients, on your op-reth (RETH=<path>)
 	@bin/testrun -reth "$(or $(RETH),$(error make test-reth: expected RETH=<path of an op-reth>))" $(ARGS) $(ONLY)

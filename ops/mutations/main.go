@@ -1,4 +1,4 @@
-// Command mutations shows that the search among strangers fails without any one defence of the wallets' queue. It runs in the
+// Command mutations shows that a seeded test fails without any one defence of the wallets' queue, or of sketches. It runs in the
 // repository's root, and takes the names of mutations, or none for all.
 //
 // It compiles the test once, with all mutations in an overlay, and chooses one for each run by an environment variable. The
@@ -19,10 +19,7 @@ import (
 	"strings"
 )
 
-const (
-	testPackage = "internal/remote/synccall"
-	testName    = "TestWalletsAmongStrangers"
-)
+const testPackage = "internal/remote/synccall"
 
 func main() {
 	if err := run(os.Args[1:]); err != nil {
@@ -115,7 +112,7 @@ func compile(dir, binary string) error {
 // search is the compiled test.
 type search struct {
 	binary string
-	sound  map[string]bool // seeds that have passed without a mutation
+	sound  map[string]bool // tests and their seeds that have passed without a mutation
 }
 
 // finding is a seed that fails, with the promise that is broken. The zero value is none.
@@ -123,32 +120,33 @@ type finding struct{ seed, broken string }
 
 // find tries the mutation's own seed, and then all.
 func (s search) find(m mutation) error {
-	found, err := s.run(m.name, strconv.Itoa(m.seed))
+	test := cmp.Or(otherTests[m.name], usualTest)
+	found, err := s.run(test, m.name, strconv.Itoa(m.seed))
 	if err == nil && found.seed == "" {
-		found, err = s.run(m.name, ".*")
+		found, err = s.run(test, m.name, ".*")
 	}
 	if err != nil {
 		return err
 	}
 	if found.seed == "" {
-		return fmt.Errorf("no seed finds the mutation %s: %s has to draw a case that needs this defence", m.name, testName)
+		return fmt.Errorf("no seed finds the mutation %s: %s has to draw a case that needs this defence", m.name, test)
 	}
-	if !s.sound[found.seed] {
-		without, err := s.run("", found.seed)
+	if !s.sound[test+found.seed] {
+		without, err := s.run(test, "", found.seed)
 		if err != nil || without.seed != "" {
 			return cmp.Or(err, fmt.Errorf("seed %s fails without any mutation: %s", without.seed, without.broken))
 		}
-		s.sound[found.seed] = true
+		s.sound[test+found.seed] = true
 	}
 	fmt.Printf("%-18s  seed %2s  %s\n", m.name, found.seed, found.broken)
 	return nil
 }
 
-var failure = regexp.MustCompile(`(?s)--- FAIL: ` + testName + `/(\d+).*?Messages:\s+([^\n]*)`)
+var failure = regexp.MustCompile(`(?s)--- FAIL: \w+/(\d+).*?Messages:\s+([^\n]*)`)
 
 // run runs the seeds that match a pattern, until one fails. A crash is no finding.
-func (s search) run(name, seeds string) (finding, error) {
-	cmd := exec.Command(s.binary, "-test.failfast", "-test.run", "^"+testName+"$/^"+seeds+"$")
+func (s search) run(test, name, seeds string) (finding, error) {
+	cmd := exec.Command(s.binary, "-test.failfast", "-test.run", "^"+test+"$/^"+seeds+"$")
 	cmd.Dir, cmd.Env = testPackage, append(os.Environ(), "MUTATION="+name)
 	out, err := cmd.CombinedOutput()
 	if err == nil {

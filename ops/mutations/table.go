@@ -1,6 +1,6 @@
 package main
 
-// mutation takes one defence of the wallets' queue out. It replaces a piece of code, which must occur once in its file.
+// mutation takes one defence out. It replaces a piece of code, which must occur once in its file.
 type mutation struct {
 	name string
 	seed int // that is known to find it, and is tried first
@@ -19,6 +19,11 @@ const (
 	always = "(CODE || ON)"
 	never  = "(CODE && !ON)"
 )
+
+// usualTest has to find every mutation that otherTests does not name.
+const usualTest = "TestWalletsAmongStrangers"
+
+var otherTests = map[string]string{"no-watch": "TestSketchesChangeNothing"}
 
 // Rows with the same name are one mutation.
 var mutations = []mutation{
@@ -43,4 +48,5 @@ var mutations = []mutation{
 	{"no-quote", 1, gateway + "price.go", "s.GoingTip == nil", always},
 	{"quote-at-once", 7, queue + "going.go", "now.Sub(f.fullSince) < lasting", never},
 	{"parked-is-full", 2, builder + "wallets.go", "w.leftOut = line.LeftOut()", "CODE; for _, tx := range w.lined { if ON { w.leftOut = append(w.leftOut, tx.Tx) } }"},
+	{"no-watch", 0, builder + "sketch.go", "p.batch.Watch = synccall.Want", "CODE; if ON { p.batch.Watch = synccall.Simulator }"},
 }
