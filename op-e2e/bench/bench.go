@@ -40,7 +40,7 @@ type Config struct {
 	Out    io.Writer     // progress
 	Log    log.Logger
 
-	// Rows selects those of the scenario set by their names. nil: all.
+	// Rows selects those of the scenario set by their names, or the writes of the scenario gateway. nil: all.
 	Rows *regexp.Regexp
 
 	Profiles  string // directory for CPU profiles; empty: none are taken

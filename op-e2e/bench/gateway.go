@@ -32,14 +32,25 @@ const unit = 1e9
 
 var sink = recipient(-1)
 
+// misledWriteRate is of remote writes whose sketches are all false.
+const misledWriteRate Figure = "misledWritesPerSecond"
+
+// writeRows is the name by which Config.Rows selects only the loads of writes, also for the previous release.
+const writeRows = "remote writes"
+
 // gateway measures chains that have opted in to remote calls, and stock under the same load.
 func (c *Config) gateway(ctx context.Context, r *Report) {
+	systems := []programs{c.sharedOn(devnet.Process)[0], c.sharedOn(c.unpatched())[0], c.stockOn(c.unpatched())}
+	onlyWrites := c.Rows != nil && c.Rows.MatchString(writeRows)
+	if onlyWrites {
+		systems = slices.Concat(c.sharedOn(devnet.Process), c.sharedOn(c.unpatched()))
+	}
 	for round := range cmp.Or(c.Rounds, c.pick(1, 3)) {
-		for _, p := range []programs{c.sharedOn(devnet.Process)[0], c.sharedOn(c.unpatched())[0], c.stockOn(c.unpatched())} {
+		for _, p := range systems {
 			p.gateway = p.sequencer != Stock
 			c.onLargeState(ctx, r, fmt.Sprintf("%s, gateway, round %d", p.name(), round+1), p.engines, func(ctx context.Context, state largeState) error {
 				return c.deploy(ctx, p, state.dir, func(s *system) error {
-					g := &gatewayRun{system: s, state: state, wallets: newSenders(wallets), seconds: c.pick(4, 8), got: figures{}}
+					g := &gatewayRun{system: s, state: state, wallets: newSenders(wallets), seconds: c.pick(4, 8), got: figures{}, onlyWrites: onlyWrites}
 					err := g.plainLoads(ctx)
 					if err == nil && p.gateway {
 						err = g.remoteLoads(ctx)
@@ -60,6 +71,8 @@ type gatewayRun struct {
 	wallets []*sender
 	seconds int // of each window
 	got     figures
+
+	onlyWrites bool
 }
 
 // walletLoad has wallets send one request for each transaction, and wait for its block.
@@ -75,7 +88,7 @@ type walletLoad struct {
 
 func (g *gatewayRun) plainLoads(ctx context.Context) error {
 	work := func(seed uint64) workload { return realWorkload(g.state.market, g.state.holders, seed) }
-	if err := g.once(ctx, g.wallets, work(0)); err != nil { // or the first load alone would meet cold caches
+	if err := g.once(ctx, g.wallets, work(0)); err != nil || g.onlyWrites { // or the first load alone would meet cold caches
 		return err
 	}
 	err := g.measure(ctx,
@@ -122,10 +135,22 @@ func (g *gatewayRun) remoteLoads(ctx context.Context) error {
 			return fmt.Errorf("approvals: %w", err)
 		}
 	}
-	return g.measure(ctx,
-		walletLoad{rate: RemoteMixRate, senders: g.wallets, work: mix, paying: 1.0 / swapperEvery, remote: 1.0 / swapperEvery},
-		walletLoad{rate: LocalWriteRate, senders: g.wallets, work: write, paying: 1},
-		walletLoad{rate: RemoteWriteRate, senders: writers, work: there(write), paying: 1, remote: 1})
+	if err := g.once(ctx, writers[:1], deployMisleader); err != nil {
+		return fmt.Errorf("deploying the contract with false sketches: %w", err)
+	}
+	misled := func(home uint64, by common.Address, i int) devnet.Tx {
+		return misleading(home, write(g.chains[0]+g.chains[1]-home, by, i))
+	}
+	loads := []walletLoad{
+		{rate: RemoteMixRate, senders: g.wallets, work: mix, paying: 1.0 / swapperEvery, remote: 1.0 / swapperEvery},
+		{rate: LocalWriteRate, senders: g.wallets, work: write, paying: 1},
+		{rate: RemoteWriteRate, senders: writers, work: there(write), paying: 1, remote: 1},
+		{rate: misledWriteRate, senders: writers, work: misled, paying: 1, remote: 1},
+	}
+	if g.onlyWrites {
+		loads = loads[1:]
+	}
+	return g.measure(ctx, loads...)
 }
 
 // signFor signs all that a load can send in some blocks.

@@ -148,6 +148,7 @@ func (r *results) gateway() string {
 		r.spreads(line{bench.RemoteMixRate, "With a twentieth of remote swaps"}),
 		r.spreads(line{bench.LocalWriteRate, "Local writes"}), r.spreads(line{bench.RemoteWriteRate, "Remote writes"}),
 		r.ratios("… to local writes", bench.RemoteWriteRate, own(bench.LocalWriteRate)),
+		r.spreads(line{"misledWritesPerSecond", "Remote writes whose sketches are all false"}),
 	}, append([]string{"transactions a second"}, r.three()...)...)
 }
 
