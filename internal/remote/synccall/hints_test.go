@@ -24,22 +24,17 @@ import (
 // the same receipts, states and fees. A seed draws the programs, what changes after each measure, and the forgeries of a faulty node.
 // make test-mutations shows that this fails without the watch for missing calls.
 func TestSketchesChangeNothing(t *testing.T) {
-	var held, failed int
-	seeds := testflags.Seeds(6)
-	for _, seed := range seeds {
+	for _, seed := range testflags.Seeds(6) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			w := drawPair(t, seed)
 			for range 12 {
 				w.turn()
 			}
-			held += int(w.sketching.wholeBatches.Load())
-			failed += int(w.sketching.batches.Load() - w.sketching.wholeBatches.Load())
+			all, whole := w.sketching.batches.Load(), w.sketching.wholeBatches.Load()
+			t.Logf("%d of %d batches were whole", whole, all)
+			require.True(t, 0 < whole && whole < all, "the seed has drawn only sketches that hold, or none")
 			require.Zero(t, w.searching.batches.Load())
 		})
-	}
-	t.Logf("%d batches were whole, and %d were not", held, failed)
-	if len(seeds) > 1 && held+failed > 0 {
-		require.Greater(t, min(held, failed), (held+failed)/10, "both are common")
 	}
 }
 
