@@ -48,5 +48,5 @@ var mutations = []mutation{
 	{"no-quote", 1, gateway + "price.go", "s.GoingTip == nil", always},
 	{"quote-at-once", 7, queue + "going.go", "now.Sub(f.fullSince) < lasting", never},
 	{"parked-is-full", 2, builder + "wallets.go", "w.leftOut = line.LeftOut()", "CODE; for _, tx := range w.lined { if ON { w.leftOut = append(w.leftOut, tx.Tx) } }"},
-	{"no-watch", 0, builder + "sketch.go", "p.batch.Watch = synccall.Want", "CODE; if ON { p.batch.Watch = synccall.Simulator }"},
+	{"no-watch", 1, builder + "sketch.go", "p.batch.Watch = synccall.Want", "CODE; if ON { p.batch.Watch = synccall.Simulator }"},
 }

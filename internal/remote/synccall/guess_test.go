@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/ethereum/go-ethereum/core/vm/program"
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags"
 )
 
@@ -66,6 +68,10 @@ func TestARightGuessSparesARun(t *testing.T) {
 
 func TestGuessesChangeNoAnswer(t *testing.T) {
 	m, guesses := newMarket(t, 1), synccall.NewGuesses()
+	m.does(chainA, intent.RouterV2, toRouter("makeProxy", wide(single), burner))
+	twoChains := m.install(chainA, program.New().Call(nil, intent.ProxyOfV2(chainB, burner), 0, 0, 32, 0, 0).Call(nil, intent.ProxyOfV2(single, burner), 0, 0, 32, 0, 0))
+	m.seal()
+	m.requireSameAnswers(usualOrder(0, twoChains), guesses)
 	m.requireSameAnswers(usualOrder(0, refuses), guesses)
 	m.requireSameAnswers(usualOrder(0, catches), guesses)
 	for _, work := range []uint64{1_000_000, 1_200_000, 1_400_000, 1_450_000, 1_600_000, 5_000_000} { // around the usual gas, and above the most

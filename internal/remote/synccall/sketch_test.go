@@ -141,6 +141,25 @@ func TestWhatGetsNoSketch(t *testing.T) {
 	}
 }
 
+func TestASketchCountsWhatTheRouterRepays(t *testing.T) {
+	m := newMarket(t, 1)
+	tips := program.New().Mstore(toSecond("tip"), 0).Op(vm.PUSH0, vm.PUSH0).Push(4).Op(vm.PUSH0, vm.CALLVALUE).Push(intent.RouterV2).Op(vm.GAS, vm.CALL)
+	app := m.install(chainA, tips.Call(nil, intent.ProxyOfV2(chainB, burner), 0, 32, 32, 0, 0))
+	m.seal()
+	m.suffer(lowBudget)
+	pays := order{from: wallets[0], to: app, gas: 400_000, tip: common.Big1, value: gwei(10_000_000)}
+	paid := m.around(chainA, pays, m.measureOf(pays), 8)
+	m.turn()
+	m.succeeds(paid)
+	require.Zero(t, m.probes.Load())
+
+	measure := m.measureOf(pays)
+	pays.from, pays.value = wallets[1], nil
+	unpaid := m.around(chainA, pays, measure, 8)
+	m.turn()
+	require.Nil(t, m.receipt(unpaid), "whatever its measure says")
+}
+
 // A forged sketch could have all calls of such a transaction, and the routers would take them.
 func TestASketchKeepsTheLimitOfCalls(t *testing.T) {
 	m := newMarket(t, 1)
