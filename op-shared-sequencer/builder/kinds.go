@@ -35,7 +35,7 @@ func (v *Review) Admit(ctx context.Context) error {
 			return err
 		}
 	}
-	return nil
+	return v.admitClosers()
 }
 
 // Report has each kind report its work.

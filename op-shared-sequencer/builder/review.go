@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/sequencing/stretch"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
@@ -49,7 +51,7 @@ type Review struct {
 	counted  int // steps in contents
 }
 
-// Before checks the state of a step's block, in which that step is next. It may be called for several chains at once.
+// Before checks the state of a step's block, in which that step is next, or the first of its stretch. It may be called for several chains at once.
 func (v *Review) Before(ctx context.Context, step int) error {
 	if check := v.before[step]; check != nil {
 		return check(ctx)
@@ -106,9 +108,6 @@ func (v *Review) admitPlans(w sequence.Work) error {
 		if err != nil {
 			return fmt.Errorf("%w: bundle %s: %w", ErrBundle, hash, err)
 		}
-		if steps[0].Carrier && v.Version >= protocol.V4 {
-			v.before[w.First+first+sequence.BracketClose] = func(ctx context.Context) error { return v.checkCloser(ctx, &steps[sequence.BracketClose]) }
-		}
 		v.after = append(v.after, func(all [][]engine.TxResult) error {
 			results := all[w.First+first:]
 			if i := plan.Ran(steps, results); i >= 0 {
@@ -120,12 +119,31 @@ func (v *Review) admitPlans(w sequence.Work) error {
 	return nil
 }
 
-// checkCloser: the sender of close has no code. The router pays it, which would run that code in the middle of a bundle.
-func (v *Review) checkCloser(ctx context.Context, st *sequence.Step) error {
-	from, err := types.Sender(types.LatestSignerForChainID(st.Chain.ID().ToBig()), decoded(st.Transactions[0]))
-	if err != nil {
-		return fmt.Errorf("%w: a carrier of bundle %s: %w", ErrBundle, st.Bundle, err)
+// admitClosers has the sender of each close checked later, unless nothing can have changed it since its last check.
+func (v *Review) admitClosers() error {
+	if v.Version < protocol.V4 {
+		return nil
 	}
+	checked := map[sequence.ChainID][]common.Address{}
+	for i, unknown := range stretch.Closers(v.Steps) {
+		st := &v.Steps[i]
+		from, err := types.Sender(types.LatestSignerForChainID(st.Chain.ID().ToBig()), decoded(st.Transactions[0]))
+		if err != nil {
+			return fmt.Errorf("%w: a carrier of bundle %s: %w", ErrBundle, st.Bundle, err)
+		}
+		if unknown {
+			delete(checked, st.Chain)
+		}
+		if !slices.Contains(checked[st.Chain], from) {
+			checked[st.Chain] = append(checked[st.Chain], from)
+			v.before[i] = func(ctx context.Context) error { return v.checkCloser(ctx, st, from) }
+		}
+	}
+	return nil
+}
+
+// checkCloser: the sender of close has no code. The router pays it, which would run that code in the middle of a bundle.
+func (v *Review) checkCloser(ctx context.Context, st *sequence.Step, from common.Address) error {
 	switch account, err := v.Blocks[st.Chain].Session.Account(ctx, from); {
 	case err != nil:
 		return &ChainError{st.Chain, err}

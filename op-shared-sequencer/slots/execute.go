@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/sequencing/stretch"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
@@ -88,22 +89,21 @@ func (sl *Slot) runSteps(ctx context.Context, sub *sequence.Subblock, review *bu
 		}
 	}
 	err := each(touched, func(b *block) error {
-		return sl.timed(StageVerify, b, sub.Index, func() (err error) {
-			for i := range sub.Steps {
-				st := &sub.Steps[i]
-				if st.Chain != b.ID {
-					continue
-				}
-				if err := review.Before(ctx, i); err != nil {
+		return sl.timed(StageVerify, b, sub.Index, func() error {
+			for _, s := range stretch.Split(sub.Steps, b.ID, 0) {
+				left, err := sl.runStretch(ctx, b, &s, review)
+				if err != nil {
 					return err
 				}
-				if results[i], err = sl.runStep(ctx, b, st); err != nil {
-					return err
+				for _, i := range s.Steps {
+					count := len(sub.Steps[i].Transactions)
+					results[i] = left[:count:count]
+					left = left[count:]
+					if txs[i], err = builder.Checked(results[i]); err != nil {
+						return &builder.ChainError{Chain: b.ID, Err: err}
+					}
+					sl.logs.Prepare(b.ID, txs[i])
 				}
-				if txs[i], err = builder.Checked(results[i]); err != nil {
-					return &builder.ChainError{Chain: b.ID, Err: err}
-				}
-				sl.logs.Prepare(b.ID, txs[i])
 			}
 			return nil
 		})

@@ -74,6 +74,11 @@ func TestNoCodeOfTheLeaderInsideAMarkedBundle(t *testing.T) {
 	}
 	rapid.Check(t, func(t *rapid.T) {
 		defer w.mark()()
+		undo, earliest := w.mark(), -1
+		honest := w.brackets(rapid.IntRange(0, 2).Draw(t, "honest brackets, after which a voter knows the relayer"))
+		if len(honest) > 0 {
+			earliest = 0
+		}
 		var items []sequence.BundleItem
 		for nonce := range rapid.Uint64Range(0, 2).Draw(t, "items before the bracket") {
 			items = append(items, look(nonce))
@@ -82,9 +87,10 @@ func TestNoCodeOfTheLeaderInsideAMarkedBundle(t *testing.T) {
 		items = append(items, w.syncItem(uint64(bracket), call(b, write)), look(uint64(bracket)+1))
 		items[bracket].MayRevert = false
 		nonce := must(w.session(chainA).Account(w.ctx, operator.Addr)).Nonce
-		switch at := rapid.IntRange(-1, bracket).Draw(t, "the item with the authorization"); at {
+		switch at := rapid.IntRange(earliest, bracket).Draw(t, "the item with the authorization"); at {
 		case -1:
 			w.include(chainA, delegating(operator, nonce, nonce+1, enginetest.Decode(w.t, look(0).Transaction)))
+			undo = w.mark()
 		case bracket:
 			nonce++ // of open
 			fallthrough
@@ -94,17 +100,61 @@ func TestNoCodeOfTheLeaderInsideAMarkedBundle(t *testing.T) {
 		}
 		bundle := marktest.Mark(bundleOf(items...), common.Address{}, user.Key)
 
-		before, undo := w.state(pool), w.mark()
+		before := w.state(pool)
 		outcome, steps, err := w.attempt().Run(w.ctx, bundle, nil)
 		require.NoError(t, err)
 		require.Contains(t, outcome.Result.Failed.Reason, "relayer has code", "an honest leader leaves it to others")
 		w.whileTelling(types.EmptyCodeHash, func() { _, steps, err = w.attempt().Run(w.ctx, bundle, nil) })
 		require.NoError(t, err)
-		require.NotEqual(t, before, w.state(pool), "the leader's code has run")
+		if len(honest) == 0 { // or they have taken the router's wei
+			require.NotEqual(t, before, w.state(pool), "the leader's code has run")
+		}
 		undo()
-		require.ErrorContains(t, w.follow(steps), "has code on chain")
+		require.ErrorContains(t, w.follow(slices.Concat(honest, steps)), "has code on chain")
 		require.Equal(t, before, w.state(pool))
 	})
+}
+
+// brackets leads so many remote writes.
+func (w *world) brackets(count int) (all []sequence.Step) {
+	for range count {
+		_, steps, err := w.attempt().Run(w.ctx, bundleOf(w.syncItem(0, call(b, write))), nil)
+		require.NoError(w.t, err)
+		require.NotEmpty(w.t, steps)
+		all = append(all, steps...)
+	}
+	return all
+}
+
+// counting is a session that counts the calls by which a voter runs steps.
+type counting struct {
+	engine.Session
+	calls *int
+}
+
+func (s counting) Account(ctx context.Context, a common.Address) (engine.Account, error) {
+	*s.calls++
+	return s.Session.Account(ctx, a)
+}
+
+func (s counting) Execute(ctx context.Context, txs [][]byte, atomic bool) ([]engine.TxResult, error) {
+	*s.calls++
+	return s.Session.Execute(ctx, txs, atomic)
+}
+
+func TestRoundTripsOfAVoter(t *testing.T) {
+	w := bracketed.world(t)
+	undo := w.mark()
+	steps := w.brackets(6)
+	led := w.results()
+	undo()
+	calls := 0
+	for _, b := range w.blocks {
+		b.Session = counting{b.Session, &calls}
+	}
+	require.NoError(t, w.follow(steps))
+	require.Equal(t, 4, calls, "for any number of brackets: up to the first close, its sender, the rest, and the other chain")
+	require.Equal(t, led, w.results())
 }
 
 func TestVoterWithAnOldEngineDoesNotGuess(t *testing.T) {

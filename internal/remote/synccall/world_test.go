@@ -16,6 +16,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/sequencing/stretch"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
@@ -154,16 +155,22 @@ func (w *world) follow(steps []sequence.Step) error {
 	if err := review.Admit(w.ctx); err != nil {
 		return err
 	}
-	var results [][]engine.TxResult
-	for i, st := range steps {
-		if err := review.Before(w.ctx, i); err != nil {
-			return err
+	results := make([][]engine.TxResult, len(steps))
+	for _, chain := range sequence.ChainsOf(steps) {
+		for _, s := range stretch.Split(steps, chain, 0) {
+			for _, i := range s.Steps {
+				if err := review.Before(w.ctx, i); err != nil {
+					return err
+				}
+			}
+			left := w.execute(uint64(chain), s.Joined.Transactions...)
+			if engine.Failed(left) {
+				return left[len(left)-1].Err
+			}
+			for _, i := range s.Steps {
+				results[i], left = left[:len(steps[i].Transactions)], left[len(steps[i].Transactions):]
+			}
 		}
-		res := w.execute(uint64(st.Chain), st.Transactions...)
-		if res[0].Err != nil {
-			return res[0].Err
-		}
-		results = append(results, res)
 	}
 	for work := range sequence.Works(steps) {
 		var txs [][]executor.Tx
