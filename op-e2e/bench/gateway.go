@@ -35,33 +35,77 @@ var sink = recipient(-1)
 // misledWriteRate is of remote writes whose sketches are all false.
 const misledWriteRate Figure = "misledWritesPerSecond"
 
-// writeRows is the name by which Config.Rows selects only the loads of writes, also for the previous release.
-const writeRows = "remote writes"
+// remoteWriteLate is the ninth decile of the milliseconds from a block's timestamp until it is the head, under remote writes.
+const remoteWriteLate Figure = "remoteWritesLateP90"
+
+// By these names Config.Rows selects only loads of writes, also for the previous release.
+const (
+	writeRows    = "remote writes"
+	setWriteRows = "remote writes in a set"
+)
+
+// loads says which of the scenario's loads a run has.
+type loads int
+
+const (
+	allLoads loads = iota
+	onlyWrites
+	onlyRemoteWrites
+)
 
 // gateway measures chains that have opted in to remote calls, and stock under the same load.
 func (c *Config) gateway(ctx context.Context, r *Report) {
-	systems := []programs{c.sharedOn(devnet.Process)[0], c.sharedOn(c.unpatched())[0], c.stockOn(c.unpatched())}
-	onlyWrites := c.Rows != nil && c.Rows.MatchString(writeRows)
-	if onlyWrites {
-		systems = slices.Concat(c.sharedOn(devnet.Process), c.sharedOn(c.unpatched()))
+	selected := func(rows string) bool { return c.Rows != nil && c.Rows.MatchString(rows) }
+	shared := []programs{c.sharedOn(devnet.Process)[0], c.sharedOn(c.unpatched())[0]}
+	if !selected(writeRows) && !selected(setWriteRows) {
+		c.gatewayLoads(ctx, r, append(shared, c.stockOn(c.unpatched())), allLoads)
+		c.writesInASet(ctx, r, shared)
+		return
 	}
+	shared = slices.Concat(c.sharedOn(devnet.Process), c.sharedOn(c.unpatched()))
+	if selected(writeRows) {
+		c.gatewayLoads(ctx, r, shared, onlyWrites)
+	}
+	if selected(setWriteRows) {
+		c.writesInASet(ctx, r, shared)
+	}
+}
+
+func (c *Config) gatewayLoads(ctx context.Context, r *Report, systems []programs, which loads) {
 	for round := range cmp.Or(c.Rounds, c.pick(1, 3)) {
 		for _, p := range systems {
 			p.gateway = p.sequencer != Stock
 			c.onLargeState(ctx, r, fmt.Sprintf("%s, gateway, round %d", p.name(), round+1), p.engines, func(ctx context.Context, state largeState) error {
-				return c.deploy(ctx, p, state.dir, func(s *system) error {
-					g := &gatewayRun{system: s, state: state, wallets: newSenders(wallets), seconds: c.pick(4, 8), got: figures{}, onlyWrites: onlyWrites}
-					err := g.plainLoads(ctx)
-					if err == nil && p.gateway {
-						err = g.remoteLoads(ctx)
-					}
-					r.add(s.name, g.got)
-					fmt.Fprintf(c.Out, "  %v\n", g.got)
-					return err
-				})
+				return c.deploy(ctx, p, state.dir, func(s *system) error { return c.runLoads(ctx, r, s, state, which) })
 			})
 		}
 	}
+}
+
+// writesInASet gives each operator one core, as the scenario set does. Wallets send to one of them.
+func (c *Config) writesInASet(ctx context.Context, r *Report, systems []programs) {
+	for range cmp.Or(c.Rounds, 1) {
+		for _, p := range systems {
+			p.gateway = true
+			for _, operators := range []int{setSize, 1} {
+				c.onOwnCores(ctx, r, backlogRow{p, operators}, 1, func(ctx context.Context, d *deployment, state largeState) error {
+					d.moveApart()
+					return c.runLoads(ctx, r, d.system, state, onlyRemoteWrites)
+				})
+			}
+		}
+	}
+}
+
+func (c *Config) runLoads(ctx context.Context, r *Report, s *system, state largeState, which loads) error {
+	g := &gatewayRun{system: s, state: state, wallets: newSenders(wallets), seconds: c.pick(4, 8), got: figures{}, loads: which}
+	err := g.plainLoads(ctx)
+	if err == nil && s.shared != "" {
+		err = g.remoteLoads(ctx)
+	}
+	r.add(s.name, g.got)
+	fmt.Fprintf(c.Out, "  %v\n", g.got)
+	return err
 }
 
 // gatewayRun is the scenario on one system.
@@ -70,14 +114,14 @@ type gatewayRun struct {
 	state   largeState
 	wallets []*sender
 	seconds int // of each window
+	loads   loads
 	got     figures
-
-	onlyWrites bool
 }
 
 // walletLoad has wallets send one request for each transaction, and wait for its block.
 type walletLoad struct {
-	rate, cpu Figure // cpu may be empty
+	rate      Figure
+	cpu, late Figure // may be empty
 	senders   []*sender
 	work      workload
 	direct    bool    // to the clients, past the gateway
@@ -88,7 +132,7 @@ type walletLoad struct {
 
 func (g *gatewayRun) plainLoads(ctx context.Context) error {
 	work := func(seed uint64) workload { return realWorkload(g.state.market, g.state.holders, seed) }
-	if err := g.once(ctx, g.wallets, work(0)); err != nil || g.onlyWrites { // or the first load alone would meet cold caches
+	if err := g.once(ctx, g.wallets, work(0)); err != nil || g.loads != allLoads { // or the first load alone would meet cold caches
 		return err
 	}
 	err := g.measure(ctx,
@@ -141,16 +185,19 @@ func (g *gatewayRun) remoteLoads(ctx context.Context) error {
 	misled := func(home uint64, by common.Address, i int) devnet.Tx {
 		return misleading(home, write(g.chains[0]+g.chains[1]-home, by, i))
 	}
-	loads := []walletLoad{
-		{rate: RemoteMixRate, senders: g.wallets, work: mix, paying: 1.0 / swapperEvery, remote: 1.0 / swapperEvery},
-		{rate: LocalWriteRate, senders: g.wallets, work: write, paying: 1},
-		{rate: RemoteWriteRate, senders: writers, work: there(write), paying: 1, remote: 1},
-		{rate: misledWriteRate, senders: writers, work: misled, paying: 1, remote: 1},
+	remote := walletLoad{rate: RemoteWriteRate, late: remoteWriteLate, senders: writers, work: there(write), paying: 1, remote: 1}
+	if g.loads == onlyRemoteWrites {
+		return g.measure(ctx, remote)
 	}
-	if g.onlyWrites {
-		loads = loads[1:]
+	if g.loads == allLoads {
+		if err := g.measure(ctx, walletLoad{rate: RemoteMixRate, senders: g.wallets, work: mix, paying: 1.0 / swapperEvery, remote: 1.0 / swapperEvery}); err != nil {
+			return err
+		}
 	}
-	return g.measure(ctx, loads...)
+	return g.measure(ctx,
+		walletLoad{rate: LocalWriteRate, senders: g.wallets, work: write, paying: 1},
+		remote,
+		walletLoad{rate: misledWriteRate, senders: writers, work: misled, paying: 1, remote: 1})
 }
 
 // signFor signs all that a load can send in some blocks.
@@ -189,6 +236,10 @@ func (g *gatewayRun) measure(ctx context.Context, loads ...walletLoad) error {
 		g.got[l.rate] = w.rate / (1 + 3*l.remote) // a remote call has three carriers
 		if l.cpu != "" {
 			g.got[l.cpu] = w.cpuPer(w.txs)
+		}
+		if l.late != "" {
+			slices.Sort(w.late)
+			g.got[l.late] = float64(w.late[len(w.late)*9/10].Milliseconds())
 		}
 	}
 	return nil

@@ -82,7 +82,7 @@ func (c *Config) set(ctx context.Context, r *Report) {
 		own.large.of = map[devnet.EngineMode]largeState{}
 		for range cmp.Or(c.Rounds, 1) {
 			for _, row := range rows {
-				own.backlog(ctx, r, row)
+				own.onOwnCores(ctx, r, row, seconds, func(ctx context.Context, d *deployment, state largeState) error { return own.burst(ctx, r, d, state) })
 			}
 			slices.Reverse(rows)
 		}
@@ -93,37 +93,49 @@ func (c *Config) set(ctx context.Context, r *Report) {
 	}
 }
 
-// backlog measures one system.
-func (c *Config) backlog(ctx context.Context, r *Report, row backlogRow) {
-	p, operators, name := row.programs, row.operators, row.nameAt(c.Devnet.L2BlockTime)
-	c.onLargeState(ctx, r, name, p.engines, func(ctx context.Context, state largeState) error {
-		return c.onL1(ctx, p, state.dir, func(d *deployment) (err error) {
+// onOwnCores runs f on a system whose operators have a core each.
+func (c *Config) onOwnCores(ctx context.Context, r *Report, row backlogRow, blockTime uint64, f func(context.Context, *deployment, largeState) error) {
+	name := row.nameAt(blockTime)
+	c.onLargeState(ctx, r, name, row.engines, func(ctx context.Context, state largeState) error {
+		return c.onL1(ctx, row.programs, state.dir, func(d *deployment) (err error) {
 			d.system.name = name
-			if d.cores, err = ownCores(operators); err != nil {
+			if d.cores, err = ownCores(row.operators); err != nil {
 				return err
 			}
-			if operators == setSize {
+			if row.operators == setSize {
 				d.links = faultnet.New()
 				defer d.links.Close()
 				if err := d.copyState(ctx); err != nil {
 					return err
 				}
 			}
-			return d.run(ctx, func(*system) error { return c.burst(ctx, r, d, state) })
+			return d.run(ctx, func(*system) error { return f(ctx, d, state) })
 		})
 	})
 }
 
-// copyState gives the second operator the first one's chain.
+// copyState gives the second operator the first one's chains.
 func (d *deployment) copyState(ctx context.Context) error {
-	from, to := d.EngineDir(0, d.system.chains[0]), d.EngineDir(1, d.system.chains[0])
-	if err := os.MkdirAll(filepath.Dir(to), 0o755); err != nil {
-		return err
-	}
-	if err := copyDir(ctx, from, to); err != nil {
-		return err
+	for _, chain := range d.system.chains {
+		from, to := d.EngineDir(0, chain), d.EngineDir(1, chain)
+		if err := os.MkdirAll(filepath.Dir(to), 0o755); err != nil {
+			return err
+		}
+		if err := copyDir(ctx, from, to); err != nil {
+			return err
+		}
 	}
 	return uncache(d.Dir())
+}
+
+// moveApart delays a set's messages. It is not part of the start, so that the set catches up quickly.
+func (d *deployment) moveApart() {
+	if d.links == nil {
+		return
+	}
+	for i := range d.homes {
+		d.links.Delay(i, setDistance)
+	}
 }
 
 // route is network.Manifest.Route. The mempools do not reach each other: each gets the whole load, as a lone operator's does.
@@ -156,10 +168,8 @@ func (c *Config) burst(ctx context.Context, r *Report, d *deployment, state larg
 		dealt[feeder] = append(dealt[feeder], tx)
 	}
 	var feeds []func(context.Context) error
-	for i, home := range d.homes {
-		if d.links != nil { // only now, so that the set has caught up quickly
-			d.links.Delay(i, setDistance)
-		}
+	d.moveApart()
+	for _, home := range d.homes {
 		client := must.Get(ethrpc.Dial(home.URL(network.Public, chain)))
 		for _, own := range dealt {
 			feeds = append(feeds, func(ctx context.Context) error { return feedSteadily(ctx, client, own, slot) })

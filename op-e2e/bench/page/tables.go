@@ -149,6 +149,7 @@ func (r *results) gateway() string {
 		r.spreads(line{bench.LocalWriteRate, "Local writes"}), r.spreads(line{bench.RemoteWriteRate, "Remote writes"}),
 		r.ratios("… to local writes", bench.RemoteWriteRate, own(bench.LocalWriteRate)),
 		r.spreads(line{"misledWritesPerSecond", "Remote writes whose sketches are all false"}),
+		r.writesInASet(),
 	}, append([]string{"transactions a second"}, r.three()...)...)
 }
 
@@ -289,4 +290,11 @@ func (r *results) operators() string {
 		rows = append(rows, []string{strconv.Itoa(o.Operators), grouped(float64(o.Bytes >> 10)), percentiles(o.P50, o.P99), number(o.Sent / 1024), number(o.CPU)})
 	}
 	return table(rows, "operators", "subblock, KiB", "commit p50 / p99, ms", "sent, KiB", "CPU time, ms")
+}
+
+// writesInASet is a row of the gateway's table.
+func (r *results) writesInASet() []string {
+	return r.ofThree("Remote writes, a set of two to one operator", func(system string) string {
+		return ratio(r.backlog(system, 2, 1)[bench.RemoteWriteRate], r.backlog(system, 1, 1)[bench.RemoteWriteRate])
+	})
 }
