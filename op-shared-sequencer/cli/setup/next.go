@@ -10,6 +10,8 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 )
 
+const ifChainsRun = "Add --take-over if the set is new, and a solo operator sequences its chains now."
+
 // explainExchange says how operators that have their keys become a set.
 func (r *run) explainExchange(w io.Writer) {
 	if r.isSentry() {
@@ -27,7 +29,8 @@ func (r *run) explainExchange(w io.Writer) {
 1. Send %s to every operator. It has no secrets.
 2. Get their cards and operators.json, and write this follower's settings:
      op-shared-sequencer init%s --operators operators.json cards/*.json
-`, r.config(card.File), r.dirFlag())
+   %s
+`, r.config(card.File), r.dirFlag(), ifChainsRun)
 		return
 	}
 	var force string
@@ -44,7 +47,8 @@ Next:
      op-shared-sequencer genesis --set NAME --chains %s%s cards/*.json
 3. Write the settings. init remembers the other flags:
      op-shared-sequencer init%s --operators operators.json cards/*.json
-`, r.config(card.File), r.chainList(), r.paramFlags(), force+r.dirFlag())
+   %s
+`, r.config(card.File), r.chainList(), r.paramFlags(), force+r.dirFlag(), ifChainsRun)
 }
 
 // paramFlags are those of genesis that give a new set what this operator has asked for.
