@@ -145,7 +145,7 @@ func (s counting) Execute(ctx context.Context, txs [][]byte, atomic bool) ([]eng
 func TestRoundTripsOfAVoter(t *testing.T) {
 	w := bracketed.world(t)
 	undo := w.mark()
-	steps := w.brackets(6)
+	steps := w.brackets(7)
 	led := w.results()
 	undo()
 	calls := 0
@@ -153,7 +153,7 @@ func TestRoundTripsOfAVoter(t *testing.T) {
 		b.Session = counting{b.Session, &calls}
 	}
 	require.NoError(t, w.follow(steps))
-	require.Equal(t, 4, calls, "for any number of brackets: up to the first close, its sender, the rest, and the other chain")
+	require.Equal(t, 1+1+3+1, calls, "up to the first close, its sender, the other 19 transactions at home, and the other chain")
 	require.Equal(t, led, w.results())
 }
 

@@ -14,6 +14,10 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
+// MostBundled is how many transactions of bundles are joined at most. op-geth may answer a longer list without all return data, which
+// shows what carriers have repaid. It also keeps such a call as short as those by which a client's speed is judged.
+const MostBundled = 7
+
 // Stretch is a run of one chain's steps.
 type Stretch struct {
 	// Joined is the first step, with the transactions of all.
@@ -30,9 +34,7 @@ func Split(steps []sequence.Step, chain sequence.ChainID, from int) (all []Stret
 		if st.Chain != chain {
 			continue
 		}
-		// Plain transactions are timed apart from bundles, and an engine takes a rebate only for the first transaction of a call.
-		joins := last >= 0 && isBundled(st) == isBundled(all[last].Joined) && st.Rebate() == 0
-		if joins && !readsBefore[i] {
+		if last >= 0 && !readsBefore[i] && all[last].takes(st) {
 			all[last].Joined.Transactions = append(all[last].Joined.Transactions, st.Transactions...)
 			all[last].Steps = append(all[last].Steps, i)
 			continue
@@ -41,6 +43,18 @@ func Split(steps []sequence.Step, chain sequence.ChainID, from int) (all []Stret
 		all = append(all, Stretch{Joined: st, Steps: []int{i}})
 	}
 	return all
+}
+
+func (s *Stretch) takes(next sequence.Step) bool {
+	switch {
+	case isBundled(next) != isBundled(s.Joined): // plain transactions are timed apart
+		return false
+	case next.Rebate() > 0: // an engine takes one only for the first transaction of a call
+		return false
+	case isBundled(next):
+		return len(s.Joined.Transactions)+len(next.Transactions) <= MostBundled
+	}
+	return true
 }
 
 func isBundled(st sequence.Step) bool { return st.Bundle != (common.Hash{}) }

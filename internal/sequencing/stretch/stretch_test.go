@@ -86,6 +86,9 @@ func TestStretchesHideNothingFromTheRules(t *testing.T) {
 					require.Equal(t, isBundled(st), isBundled(s.Joined))
 					ran += len(st.Transactions)
 				}
+				if isBundled(s.Joined) {
+					require.LessOrEqual(t, len(s.Joined.Transactions), MostBundled)
+				}
 				got = append(got, s.Joined.Transactions...)
 			}
 			require.Equal(t, want, got)

@@ -22,7 +22,8 @@ var statelessInboxes = []common.Hash{
 
 // isIdleChecksum says that a slot need not be read from the client, and counts as zero. Every message has a new checksum, so each
 // would cost a round trip. A chain's owner can upgrade the inbox, also within a block. So the block's own state decides, and the
-// zero is kept in no layer.
+// zero is kept in no layer. One case is left: an earlier inbox has written that very slot, and a later one uses its value in the block
+// that has both validated the message and made the upgrade. The client's block then differs, which the seal notices.
 func isIdleChecksum(block *state.StateDB, at slot) bool {
 	if at.account != predeploys.CrossL2InboxAddr || at.key[0] != messages.PrefixChecksum {
 		return false
