@@ -43,9 +43,10 @@
 // of the block after. Once a minute, the gateway checks with eth_newBlockFilter whether its client is this node's engine.
 //
 //   - If the engine is our op-geth, one call on its authenticated port tries and submits a transaction, or answers a plain eth_call.
-//   - If the engine is unpatched, op-node tries a transaction on its cached state, and submits it. A plain eth_call takes an access
-//     list, and then the call.
-//   - At any other client, a transaction takes an access list, two simulations and the submission. Reads are as on an unpatched engine.
+//   - If the engine is unpatched, op-node tries a transaction on its cached state, and submits it. A plain eth_call at the newest
+//     block takes one batch: that block's number, an access list and the call (batch.go).
+//   - At any other client, a transaction takes an access list, two simulations and the submission. A read takes those three
+//     requests one after the other.
 //
 // A function whose code has no call needs no access list. If a list is refused or takes over 250 ms, the gateway asks eth_simulateV1,
 // which counts as 20 requests.

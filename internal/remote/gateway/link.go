@@ -122,9 +122,13 @@ func (l *link) explain(method string, err error) error {
 // call makes a request within asking, for a user's call that lasts as long as ctx.
 func (l *link) call(asking, ctx context.Context, out any, method string, args []any) error {
 	user, id := streamTo(ctx, method)
+	body, err := appendRequest(nil, id, method, args)
+	if err != nil {
+		return err
+	}
 	var response *http.Response
-	err := l.reads[method].Do(ctx, func() (err error) {
-		response, err = l.post(asking, id, method, args) //nolint:bodyclose // below
+	err = l.reads[method].Do(ctx, func() (err error) {
+		response, err = l.post(asking, body) //nolint:bodyclose // below
 		return err
 	})
 	if err != nil {
@@ -144,13 +148,13 @@ func (l *link) call(asking, ctx context.Context, out any, method string, args []
 	return decodeAnswer(text, out)
 }
 
+func appendRequest(body []byte, id json.RawMessage, method string, args []any) ([]byte, error) {
+	body, err := json.Append(fmt.Appendf(body, `{"jsonrpc":"2.0","id":%s,"method":%q,"params":`, id, method), append([]any{}, args...), 0)
+	return append(body, '}'), err
+}
+
 // post returns a response with a status of success.
-func (l *link) post(ctx context.Context, id json.RawMessage, method string, args []any) (*http.Response, error) {
-	body, err := json.Append(fmt.Appendf(nil, `{"jsonrpc":"2.0","id":%s,"method":%q,"params":`, id, method), append([]any{}, args...), 0)
-	if err != nil {
-		return nil, err
-	}
-	body = append(body, '}')
+func (l *link) post(ctx context.Context, body []byte) (*http.Response, error) {
 	for pauses := refusalPauses; ; pauses = pauses[1:] {
 		request, err := http.NewRequestWithContext(ctx, http.MethodPost, l.url, bytes.NewReader(body))
 		if err != nil {
@@ -170,15 +174,22 @@ func (l *link) post(ctx context.Context, id json.RawMessage, method string, args
 	}
 }
 
+// reply is a client's answer to one call.
+type reply struct {
+	Result json.RawMessage
+	Error  *gethrpc.JsonError
+}
+
 func decodeAnswer(text []byte, out any) error {
-	var answer struct {
-		Result json.RawMessage
-		Error  *gethrpc.JsonError
-	}
-	_, err := json.Parse(text, &answer, json.DontCopyRawMessage)
-	switch raw, isRaw := out.(*json.RawMessage); {
-	case err != nil:
+	var answer reply
+	if _, err := json.Parse(text, &answer, json.DontCopyRawMessage); err != nil {
 		return err
+	}
+	return answer.decode(out)
+}
+
+func (answer reply) decode(out any) error {
+	switch raw, isRaw := out.(*json.RawMessage); {
 	case answer.Error != nil:
 		return answer.Error
 	case len(answer.Result) == 0:

@@ -92,7 +92,7 @@ func standsWithoutVerdict(own, trial error) bool {
 	return !transient(trial) && !strings.Contains(own.Error(), "revert")
 }
 
-// callLocally is readLocally for eth_call, which our op-geth answers and judges in one run.
+// callLocally is readLocally for eth_call, which our op-geth answers and judges in one run, and another engine in one batch.
 func (s *server) callLocally(ctx context.Context, q question, args *callArgs) local {
 	if verdictOf(s.given(q, args)) == unknown {
 		if run, ok := s.watchCall(ctx, q); ok {
@@ -103,18 +103,35 @@ func (s *server) callLocally(ctx context.Context, q question, args *callArgs) lo
 			return out
 		}
 	}
-	return s.readLocally(ctx, q, args, s.asker(ctx, "eth_call", q.call, q.state, q.header))
+	ask := s.asker(ctx, "eth_call", q.call, q.state, q.header)
+	if e := s.untried(ctx, q, args); verdictOf(e) != unknown {
+		return settle(e, nil, ask, q.block)
+	}
+	if out, ok := s.callInBatch(ctx, q, args); ok {
+		return out
+	}
+	return s.tryThenAsk(ctx, q, args, ask)
 }
 
-// readLocally has the client try a read, and then answer it on the same state.
+// readLocally has the client answer a read, after a trial if it needs one.
 func (s *server) readLocally(ctx context.Context, q question, args *callArgs, ask asker) local {
+	if e := s.untried(ctx, q, args); verdictOf(e) != unknown {
+		return settle(e, nil, ask, q.block)
+	}
+	return s.tryThenAsk(ctx, q, args, ask)
+}
+
+// untried is what is given, and what the contract's code proves.
+func (s *server) untried(ctx context.Context, q question, args *callArgs) evidence {
 	e := s.given(q, args)
 	if verdictOf(e) == unknown && args != nil && empty(q.state) {
 		e.confined = s.callsNobody(ctx, &args.Call)
 	}
-	if verdictOf(e) != unknown {
-		return settle(e, nil, ask, q.block)
-	}
+	return e
+}
+
+// tryThenAsk has the client try a read, and then answer it on the same state.
+func (s *server) tryThenAsk(ctx context.Context, q question, args *callArgs, ask asker) local {
 	block := q.block
 	number, _ := q.number()
 	if number == gethrpc.LatestBlockNumber {

@@ -110,9 +110,17 @@ func (s *server) tryNext(ctx context.Context, calls []ethrpc.Call, head hexutil.
 // tryRun is tryAt with the gas of an eth_call. It first has that of a transaction, which every client takes.
 func (s *server) tryRun(ctx context.Context, call ethrpc.Call, block param, state overrides) (evidence, error) {
 	e, err := s.tryAt(ctx, call, block, state, maxGas)
-	getsMore := call.Gas == 0 || call.Gas > maxGas
-	if err != nil || e.reached || !getsMore || !synccall.Strains(e.gasUsed, uint64(maxGas)) {
+	if err != nil {
 		return e, err
+	}
+	return s.tryHeavier(ctx, e, call, block, state)
+}
+
+// tryHeavier tries a call again if a trial with maxGas may have ended for lack of gas.
+func (s *server) tryHeavier(ctx context.Context, e evidence, call ethrpc.Call, block param, state overrides) (evidence, error) {
+	getsMore := call.Gas == 0 || call.Gas > maxGas
+	if e.reached || !getsMore || !synccall.Strains(e.gasUsed, uint64(maxGas)) {
+		return e, nil
 	}
 	heavy, err := s.tryAt(ctx, call, block, state, synccall.MaxReadGas)
 	if err != nil && !transient(err) && !errors.Is(err, errSlowList) { // the client tries no more than that
@@ -174,14 +182,22 @@ func within(gas hexutil.Uint64, calls ...ethrpc.Call) []ethrpc.Call {
 // listPrice is above any base fee.
 var listPrice = big.NewInt(params.Ether)
 
-// listFunded gives a client that charges for a list just those fees on top of the sender's balance, which code can read.
 func (s *server) listFunded(ctx context.Context, call ethrpc.Call, block param, state overrides, most hexutil.Uint64, charges bool) (evidence, error) {
+	args, err := s.listArgs(ctx, call, block, state, most, charges)
+	if err != nil {
+		return evidence{}, err
+	}
+	return s.list(ctx, args...)
+}
+
+// listArgs gives a client that charges for a list just those fees on top of the sender's balance, which code can read.
+func (s *server) listArgs(ctx context.Context, call ethrpc.Call, block param, state overrides, most hexutil.Uint64, charges bool) ([]any, error) {
 	call.Gas, call.GasPrice = min(2*min(cmp.Or(call.Gas, most), most)+100_000, most), nil // the list itself costs gas
 	if charges {
 		var balance hexutil.Big
 		if given, ok := state[call.From]["balance"].(string); !ok || balance.UnmarshalText([]byte(given)) != nil {
 			if err := s.chain.Ask(ctx, &balance, "eth_getBalance", call.From, block); err != nil {
-				return evidence{}, err
+				return nil, err
 			}
 		}
 		call.GasPrice = (*hexutil.Big)(listPrice)
@@ -190,18 +206,25 @@ func (s *server) listFunded(ctx context.Context, call ethrpc.Call, block param, 
 			state = state.with(call.From, "balance", hexutil.EncodeBig(wei))
 		}
 	}
-	return s.list(ctx, call, block, state)
+	return []any{call, block, state}, nil
+}
+
+// accessList is the result of eth_createAccessList.
+type accessList struct {
+	AccessList types.AccessList
+	GasUsed    hexutil.Uint64
+	Error      string
+}
+
+func (l accessList) evidence() evidence {
+	return evidence{exact: true, reached: synccall.Insists(l.AccessList), selfSufficient: l.Error == "", gasUsed: uint64(l.GasUsed)}
 }
 
 var errSlowList = errors.New("the access list takes too long")
 
 func (s *server) list(ctx context.Context, args ...any) (evidence, error) {
 	const method = "eth_createAccessList"
-	var out struct {
-		AccessList types.AccessList
-		GasUsed    hexutil.Uint64
-		Error      string
-	}
+	var out accessList
 	brief, cancel := context.WithTimeout(ctx, cmp.Or(s.ListTime, listTime))
 	defer cancel()
 	err := s.link.guard(brief, func(asking context.Context) error { return s.link.call(asking, brief, &out, method, args) })
@@ -211,7 +234,7 @@ func (s *server) list(ctx context.Context, args ...any) (evidence, error) {
 	case err != nil:
 		return evidence{}, s.link.explain(method, err)
 	}
-	return evidence{exact: true, reached: synccall.Insists(out.AccessList), selfSufficient: out.Error == "", gasUsed: uint64(out.GasUsed)}, nil
+	return out.evidence(), nil
 }
 
 // simulate runs calls in order after a block, twice: once with code at synccall.Want that burns its gas, so that any which gets

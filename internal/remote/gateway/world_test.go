@@ -8,6 +8,7 @@ import (
 	"math/big"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -61,6 +62,7 @@ type world struct {
 	mu       sync.Mutex
 	answers  map[string]any // by method, or by method and a part of its params
 	asked    map[string]int
+	requests int              // over HTTP, where a batch is one
 	answer   *synccall.Answer // nil: the sequencer is busy
 	tried    *engine.Tried    // nil: the node's engine is not the client
 	offerErr error
@@ -165,13 +167,35 @@ func (w *world) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 		w.heads.WebsocketHandler(nil).ServeHTTP(out, r)
 		return
 	}
+	var body json.RawMessage
+	json.NewDecoder(r.Body).Decode(&body)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.requests++
+	var batch, answers []json.RawMessage
+	if json.Unmarshal(body, &batch) != nil {
+		w.serve(out, body)
+		return
+	}
+	if write, ok := w.answers["a batch"].(handled); ok {
+		write(out, nil)
+		return
+	}
+	for _, call := range slices.Backward(batch) { // a client may choose the order
+		one := httptest.NewRecorder()
+		w.serve(one, call)
+		answers = append(answers, one.Body.Bytes())
+	}
+	json.NewEncoder(out).Encode(answers)
+}
+
+// serve answers one call. It needs the lock.
+func (w *world) serve(out http.ResponseWriter, call json.RawMessage) {
 	var request struct {
 		ID, Params json.RawMessage
 		Method     string
 	}
-	json.NewDecoder(r.Body).Decode(&request)
-	w.mu.Lock()
-	defer w.mu.Unlock()
+	json.Unmarshal(call, &request)
 	w.asked[request.Method]++
 	result := w.answers[request.Method]
 	for name, special := range w.answers {

@@ -33,6 +33,7 @@ type wires struct {
 	public, auth string // URLs
 	held         atomic.Int64
 	sessionCalls atomic.Int64
+	requests     atomic.Int64 // to the public RPC, where a batch is one
 
 	mu sync.Mutex
 	ailments
@@ -102,6 +103,9 @@ func (w *wires) intercept(out http.ResponseWriter, r *http.Request, public bool)
 	}
 	if strings.HasPrefix(call.Method, "engine_session") {
 		w.sessionCalls.Add(1)
+	}
+	if public {
+		w.requests.Add(1)
 	}
 	answer := func(rest string) { fmt.Fprintf(out, `{"jsonrpc":"2.0","id":%s,%s}`, call.ID, rest) }
 	w.mu.Lock()
