@@ -233,7 +233,7 @@ func (w *wallets) takeTurn(ctx context.Context, s *search) (walletqueue.Result, 
 	result, err := w.attempt(ctx, s)
 	a := walletqueue.Attempt{Tx: s.Tx, Cover: s.cover, Result: result, Ended: w.draft.Clock.Now()}
 	a.Took = a.Ended.Sub(s.began)
-	// A fair share is no overrun. Late turns are short and repay little, so ordinary searches would stop the queue of a set that is behind.
+	// A fair share is no overrun, or ordinary searches would slow the queue of a set that is behind.
 	if a.Took > fairShare {
 		a.Late = min(max(a.Ended.Sub(s.until), 0), a.Took)
 	}

@@ -27,6 +27,9 @@ const (
 	// Overruns are repaid with one of overrunShare parts of each turn. From a debt of maxOverrun the queue rests.
 	overrunShare = 4
 	maxOverrun   = 250 * time.Millisecond
+	// leastRepaid is what any search may take without a debt. Late turns have next to no length: with only their part, one search
+	// that has waited for a busy client would stop the queue for dozens of them.
+	leastRepaid = 150 * time.Millisecond
 )
 
 // Queue is what a leader keeps from one turn to the next. The zero value is ready. Only GoingTip may be called concurrently.
@@ -60,11 +63,13 @@ func (q *Queue) home(id sequence.ChainID) *home {
 
 // BeginTurn adds the shares of a turn. Turns that overlap, as when a subblock is built again, count once.
 func (q *Queue) BeginTurn(now time.Time, length time.Duration) {
-	length = max(0, min(length, now.Sub(q.refilled)))
+	passed := max(0, now.Sub(q.refilled))
+	length = max(0, min(length, passed))
 	q.refilled = now
 	q.missed = max(0, q.missed-length/unpaidShare)
 	q.escaped = max(0, q.escaped-length/unpaidShare)
-	q.overrun = max(0, q.overrun-length/overrunShare)
+	repaid := max(length/overrunShare, min(leastRepaid, passed))
+	q.overrun = max(0, q.overrun-repaid)
 	q.Sketches.repay(length / sketchShare)
 }
 
