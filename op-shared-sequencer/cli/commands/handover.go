@@ -150,7 +150,7 @@ func (a *app) checkBeforeStop(c *cli.Context, n *switchingNode) error {
 	if len(mistakes) > 0 && !c.Bool(regardlessFlag.Name) {
 		return errors.New("nothing is stopped: correct these errors, and run the command again")
 	}
-	return c.Context.Err()
+	return c.Err()
 }
 
 func (n *switchingNode) awaitStop(ctx context.Context) (*handover.Handover, error) {
