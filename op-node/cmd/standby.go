@@ -71,7 +71,6 @@ func newNode(l log.Logger, cfg *config.Config, opts service.Options, exit contex
 		return service.New(l, cfg, opts)
 	}
 	s := &standby{log: l, set: set, dir: dir, clients: handover.Clients{}, exit: exit, end: func() {}}
-	s.awaited.Store(&errNoHandover)
 	for id, e := range set.Engines {
 		s.clients[id] = upgrades.Endpoint{URL: e.URL, JWT: (*[32]byte)(&e.JWT)}
 	}
@@ -123,9 +122,11 @@ func (s *standby) introduce(cfg *config.Config, release string) error {
 }
 
 func (s *standby) Start(ctx context.Context) error {
-	if s.join(ctx) == nil { // as the first operator does after its restart, while the set waits for its turns
+	awaited := s.join(ctx)
+	if awaited == nil { // as the first operator does after its restart, while the set waits for its turns
 		return nil
 	}
+	s.awaited.Store(&awaited)
 	var running context.Context
 	running, s.end = context.WithCancel(context.WithoutCancel(ctx))
 	if err := s.holdPorts(); err != nil {
@@ -209,11 +210,12 @@ func (s *standby) watch(ctx context.Context) {
 			return
 		case errors.Is(err, errNoHandover):
 			continue
-		case errors.Is(err, handover.ErrOutdated): // or the node would join with it once a later hand-over has started the set
-			err = errors.Join(err, s.dir.Discard())
 		}
 		if before := *s.awaited.Swap(&err); before.Error() != err.Error() {
 			s.log.Warn("This node cannot join the set yet", "reason", err)
+		}
+		if errors.Is(err, handover.ErrOutdated) { // each such try dials all peers
+			_ = clock.SystemClock.SleepCtx(ctx, time.Second)
 		}
 	}
 }
@@ -230,11 +232,17 @@ func (s *standby) join(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, askTime)
 	defer cancel()
-	setRuns := func() bool {
+	var replies []handover.Reply
+	err = s.clients.Awaited(ctx, h, func() bool {
 		peers, _ := a.AllPeers() // without them, no peer is known to run the set
-		return handover.SetRuns(s.identity.Ask(ctx, a.Operators, peers))
+		replies = s.identity.Ask(ctx, a.Operators, peers)
+		return handover.SetRuns(replies)
+	})
+	mayRunSet := func(r handover.Reply) bool { return r.Err != nil && !strings.HasPrefix(r.Peer, a.TakeOverFrom) }
+	if errors.Is(err, handover.ErrOutdated) && !slices.ContainsFunc(replies, mayRunSet) {
+		return errors.Join(err, s.dir.Discard()) // or the node would join with it once a later hand-over has started the set
 	}
-	if err := s.clients.Awaited(ctx, h, setRuns); err != nil {
+	if err != nil {
 		return err
 	}
 	s.log.Info("The chains are at the first operator's last blocks: joining the set")

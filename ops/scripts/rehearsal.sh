@@ -218,7 +218,7 @@ field() { node -p "require('./migration.json').$1"; }
 share_contracts() {
   PRESTATE=0x03$(printf 'ab%.0s' {1..31}) PROPOSER=$(cast wallet address "$(key 901 1)")
   show 'Share the contracts on L1:0'
-  eval "$BLOCK" | grep 'meet the requirements of opcm.migrate'
+  await eval "$BLOCK | grep 'meet the requirements of opcm.migrate'"
   step_until 'Share the contracts on L1:1'
   say "The owner sends that call. It is a plain account here, which makes the delegatecall with the code of a small forwarder (EIP-7702)"
   pause
