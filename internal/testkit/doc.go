@@ -3,6 +3,7 @@
 //   - testchain: a chain.
 //   - interoptest: upstream's verifier.
 //   - marktest: marks for bundles.
+//   - handovertest: peers of a node that stands by.
 //   - vectors: checks against the specification's vectors.
 //   - bubble: a fake clock that the race detector survives.
 //   - freeport: reserved ports.

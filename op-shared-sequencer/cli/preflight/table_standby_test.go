@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/handover"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/handover/handovertest"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/handovertest"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
