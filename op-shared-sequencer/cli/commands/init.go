@@ -107,7 +107,8 @@ func (a *app) initOperator(c *cli.Context) error {
 	if plan.SyncChains, err = protocol.ParseChainList(c.String(protocol.SyncChains)); err != nil {
 		return usageError("--%s: %w", protocol.SyncChains, err)
 	}
-	if c.Bool("hand-over") && (plan.Set == nil || plan.Set.Host == "" || plan.Set.Sentry) {
+	dialedOperator := plan.Set != nil && plan.Set.Host != "" && !plan.Set.Sentry
+	if c.Bool("hand-over") && !dialedOperator {
 		return usageError("--hand-over: it is for the operator that sequences now: expected --host too, at which the others reach it")
 	}
 	if c.Bool("take-over") && c.Path("operators") == "" {
