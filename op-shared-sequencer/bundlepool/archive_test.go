@@ -203,11 +203,11 @@ func TestArchiveChangesNoAnswer(t *testing.T) {
 func TestUnsafeBundlesCostLittle(t *testing.T) {
 	p := newSavedPool(t, Config{})
 	p.cfg.Watcher = nil
-	p.execute(48, 64)
+	p.execute(144, 64) // which also fills the memory of package recovered
 	before := growth.LiveHeap()
 	count := len(p.execute(96, 64))
 	require.Less(t, (growth.LiveHeap()-before)/int64(count), int64(400), "bytes of heap for a bundle")
-	require.Equal(t, 144*64, p.Stats().Executed)
+	require.Equal(t, 240*64, p.Stats().Executed)
 	require.Less(t, len(p.active), 1300)
 	require.Less(t, growth.Size(p.file), int64(2<<20))
 	runtime.KeepAlive(p)

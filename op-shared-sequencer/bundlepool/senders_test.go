@@ -1,6 +1,7 @@
 package bundlepool
 
 import (
+	"math/big"
 	"sync/atomic"
 	"testing"
 
@@ -13,23 +14,15 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
-// recoveries counts the senders that the pool's chains recover.
-type recoveries struct {
-	types.Signer
-	count *atomic.Int64
-}
-
-func (r recoveries) Sender(tx *types.Transaction) (common.Address, error) {
-	r.count.Add(1)
-	return r.Signer.Sender(tx)
-}
-
-func (r recoveries) Equal(types.Signer) bool { return true }
-
+// countRecoveries counts the senders that the pool asks for. After a restart none is remembered, so each costs a recovery.
 func countRecoveries(p *Pool) func() int64 {
 	count := new(atomic.Int64)
 	for _, chain := range p.admission.chains {
-		chain.signer = recoveries{chain.signer, count}
+		sender := chain.sender
+		chain.sender = func(id *big.Int, tx *types.Transaction) (common.Address, error) {
+			count.Add(1)
+			return sender(id, tx)
+		}
 	}
 	return count.Load
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/crypto"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/signers/recovered"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -39,7 +40,7 @@ func Signed(chain sequence.ChainID, raw []byte) (Subject, error) {
 	if err := tx.UnmarshalBinary(raw); err != nil {
 		return Subject{}, err
 	}
-	from, err := types.Sender(types.LatestSignerForChainID(chain.ID().ToBig()), tx)
+	from, err := recovered.Sender(chain.ID().ToBig(), tx)
 	return Subject{Tx: &engine.Call{From: from, Gas: tx.Gas(), Raw: raw}, Nonce: tx.Nonce()}, err
 }
 

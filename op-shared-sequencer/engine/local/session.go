@@ -14,6 +14,7 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/signers/recovered"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -45,12 +46,6 @@ const (
 type PurposeHost interface {
 	Host
 	EnterFor(ctx context.Context, p Purpose) (leave func(), err error)
-}
-
-// senderHost is a Host that has seen some transactions before.
-type senderHost interface {
-	// RecallSender gives a transaction its sender, if that has been recovered already.
-	RecallSender(tx *types.Transaction)
 }
 
 // Session is an engine.Session on a session of op-geth's miner.
@@ -117,14 +112,12 @@ func (s *Session) end(what string, err error) error {
 	return s.wrap(what, err)
 }
 
-func (s *Session) decode(raw []byte) (*types.Transaction, error) {
+func decode(raw []byte) (*types.Transaction, error) {
 	tx := new(types.Transaction)
 	if err := tx.UnmarshalBinary(raw); err != nil {
 		return nil, err
 	}
-	if host, ok := s.host.(senderHost); ok {
-		host.RecallSender(tx)
-	}
+	recovered.Recall(tx)
 	return tx, nil
 }
 
@@ -143,7 +136,7 @@ func (s *Session) Execute(ctx context.Context, raw [][]byte, atomic bool) ([]eng
 	var malformed error // of the transaction after txs
 	for _, b := range raw {
 		var tx *types.Transaction
-		if tx, malformed = s.decode(b); malformed != nil {
+		if tx, malformed = decode(b); malformed != nil {
 			break
 		}
 		txs = append(txs, tx)
@@ -202,7 +195,7 @@ func (s *Session) one(ctx context.Context, what string, p Purpose, raw []byte, r
 		return engine.TxResult{}, err
 	}
 	defer leave()
-	tx, err := s.decode(raw)
+	tx, err := decode(raw)
 	if err != nil {
 		return engine.MalformedTx(raw, err), nil
 	}

@@ -23,12 +23,6 @@ const manyValues = 256
 // ReadAhead reads what transactions will need when they come in, so that no slot waits for it. It runs them in their order
 // in the next block, as a session would. Whatever fails here is read again then.
 func (e *Engine) ReadAhead(ctx context.Context, txs []*types.Transaction) {
-	e.senders.remember(txs)
-	e.readPooled(ctx, txs)
-}
-
-// readPooled is ReadAhead for transactions whose senders the mirror knows.
-func (e *Engine) readPooled(ctx context.Context, txs []*types.Transaction) {
 	ctx, cancel := context.WithTimeout(ctx, readTime)
 	defer cancel()
 	e.runAhead(ctx, local.Named, txs)

@@ -66,7 +66,6 @@ type Engine struct {
 	done   sync.WaitGroup
 
 	rollup      *rollup.Config
-	senders     senders
 	differences *differences
 	unaudited   chan *sealed
 

@@ -72,7 +72,7 @@ func newNewsTest(t *testing.T) *newsTest {
 	t.Cleanup(server.Stop)
 	public := rpc.DialInProc(server)
 	t.Cleanup(public.Close)
-	n.engine = &Engine{log: testflags.Log(t), public: public, mirror: n.mirror, senders: newSenders(n.signer), news: newNews(), unread: newUnread()}
+	n.engine = &Engine{log: testflags.Log(t), public: public, mirror: n.mirror, news: newNews(), unread: newUnread()}
 	_, err := n.engine.poll(t.Context())
 	require.ErrorContains(t, err, "no filters yet")
 	n.poll(t)

@@ -24,7 +24,6 @@ const (
 // openPool makes the pool that the miner fills blocks from.
 func (e *Engine) openPool() (err error) {
 	e.mirror = newMirror(types.LatestSignerForChainID(e.config.ChainID), e)
-	e.senders = newSenders(e.mirror.signer)
 	e.pool, err = txpool.New(0, e.chain, []txpool.SubPool{e.mirror}, nil)
 	return err
 }
@@ -67,7 +66,7 @@ func (e *Engine) copyPool(ctx context.Context) time.Duration {
 	}
 	e.mirror.keepOnly(hashes, mark)
 	if txs := e.decodeNew(all); len(txs) > 0 {
-		e.readPooled(ctx, txs) // here, where no fill waits for it: there may be a whole pool of them
+		e.ReadAhead(ctx, txs) // here, where no fill waits for it: there may be a whole pool of them
 		e.mirror.put(txs, mark)
 	}
 	return cost

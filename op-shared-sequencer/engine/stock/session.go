@@ -4,8 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/ethereum/go-ethereum/core/types"
-
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/atonce"
@@ -48,8 +46,6 @@ func (h *host) EnterFor(ctx context.Context, p local.Purpose) (leave func(), err
 	}
 	return leave, err
 }
-
-func (h *host) RecallSender(tx *types.Transaction) { h.senders.recall(tx) }
 
 func (h *host) ServeBatches(f atonce.Func[engine.TxResult]) { h.batches = f }
 

@@ -5,6 +5,8 @@ import (
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/segmentio/encoding/json"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/signers/recovered"
 )
 
 // told is a transaction as the client tells of it. The client has recovered the sender, which costs more than running a
@@ -24,7 +26,7 @@ func (t *told) UnmarshalJSON(text []byte) error {
 		}
 	}
 	if m.From != nil {
-		_, _ = types.Sender(&knownSender{t.ChainId(), *m.From}, t.Transaction) // the transaction keeps it
+		recovered.Give(t.ChainId(), t.Transaction, *m.From)
 	}
 	return nil
 }

@@ -72,7 +72,7 @@ func (e *Engine) watchUnread(ctx context.Context) {
 		select {
 		case <-e.unread.due:
 			if txs := e.unread.list(); worthReading(txs) {
-				e.readPooled(ctx, txs)
+				e.ReadAhead(ctx, txs)
 				e.unread.drop(len(txs))
 			}
 		case <-ctx.Done():
