@@ -187,7 +187,7 @@ func (w *wallets) run(ctx context.Context, until time.Time) error {
 // enterAuction prices the transactions at the head of the queue, in a part of the queue's time. The first one that binds ends
 // that: it could not pay for its pricing, and those behind it must not take its time.
 func (w *wallets) enterAuction(ctx context.Context, until time.Time) (lots []*lot, _ error) {
-	line, now := w.lineUp(), w.draft.Clock.Now()
+	line, now := w.lineUp().ForAuction(), w.draft.Clock.Now()
 	end := now.Add(max(until.Sub(now)/walletsShare, w.draft.Times.MinFill) / 2)
 	for ctx.Err() == nil {
 		tx, cover := line.Next(w.timeLeft(end))

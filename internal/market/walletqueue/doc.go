@@ -10,6 +10,7 @@
 //   - A miss runs alone only if its needs have doubled or reach a new chain, its sender has no ticket for its tip, and the
 //     allowance is spent.
 //   - To keep out a transaction that binds or has a ticket, strangers must outbid it on its own chain, and pay.
+//   - In a full queue, light transactions get half of their chain's time, unless the others bid over ten times as much.
 //   - Searches that nobody pays for take at most a quarter of a leader's time.
 //   - Failed sketches are nobody's miss. Beyond what other sketches save, they take a sixteenth of a leader's time ([Sketches]).
 //   - In a lasting flood there is a going tip, which gateways quote.

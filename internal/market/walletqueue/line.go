@@ -8,16 +8,28 @@ import (
 	"time"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/credit"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
 // Line has the transactions of one pass, in their order.
 type Line struct {
-	queue     *Queue
-	tickets   Tickets
-	byArrival bool
-	ready     map[sequence.ChainID][]*Tx // the best first
-	behind    map[place][]*Tx            // by the place of their predecessor
+	queue       *Queue
+	tickets     Tickets
+	byArrival   bool
+	byBidsAlone bool
+	ready       map[sequence.ChainID]*ready
+	behind      map[place][]*Tx // by the place of their predecessor
+}
+
+// ready has a chain's transactions that may be next. Each list has the best first.
+type ready struct{ light, others []*Tx }
+
+func (r *ready) listOf(tx *Tx) *[]*Tx {
+	if tx.light {
+		return &r.light
+	}
+	return &r.others
 }
 
 type place struct {
@@ -27,7 +39,7 @@ type place struct {
 
 // Line orders transactions. With byArrival, tips count only on chains whose queue is full.
 func (q *Queue) Line(txs []*Tx, tickets Tickets, byArrival bool) *Line {
-	l := &Line{queue: q, tickets: tickets, byArrival: byArrival, ready: map[sequence.ChainID][]*Tx{}, behind: map[place][]*Tx{}}
+	l := &Line{queue: q, tickets: tickets, byArrival: byArrival, ready: map[sequence.ChainID]*ready{}, behind: map[place][]*Tx{}}
 	taken := map[place]bool{}
 	for _, tx := range txs {
 		taken[place{tx.Wallet, tx.Nonce}] = true
@@ -44,15 +56,22 @@ func (q *Queue) Line(txs []*Tx, tickets Tickets, byArrival bool) *Line {
 }
 
 func (l *Line) offer(tx *Tx, rank *big.Int) {
-	tx.rank = rank
-	byTip := !l.byArrival || l.queue.home(tx.Home).isFull()
-	at, _ := slices.BinarySearchFunc(l.ready[tx.Home], tx, func(a, b *Tx) int {
-		if order := b.rank.Cmp(a.rank); byTip && order != 0 {
-			return order
-		}
-		return cmp.Compare(a.Arrival, b.Arrival)
-	})
-	l.ready[tx.Home] = slices.Insert(l.ready[tx.Home], at, tx)
+	tx.rank, tx.light = rank, tx.isLight()
+	if l.ready[tx.Home] == nil {
+		l.ready[tx.Home] = new(ready)
+	}
+	list := l.ready[tx.Home].listOf(tx)
+	at, _ := slices.BinarySearchFunc(*list, tx, l.compare)
+	*list = slices.Insert(*list, at, tx)
+}
+
+// compare orders two transactions of one chain, the better one first.
+func (l *Line) compare(a, b *Tx) int {
+	byTip := !l.byArrival || l.queue.home(a.Home).isFull()
+	if order := b.rank.Cmp(a.rank); byTip && order != 0 {
+		return order
+	}
+	return cmp.Compare(a.Arrival, b.Arrival)
 }
 
 // Next takes the next transaction out, and says who would answer for its search. It returns nil if none is left, or no time.
@@ -61,7 +80,10 @@ func (l *Line) Next(timeLeft time.Duration) (*Tx, Cover) {
 		return nil, Uncovered
 	}
 	for tx := l.first(); tx != nil; tx = l.first() {
-		l.ready[tx.Home] = l.ready[tx.Home][1:]
+		r := l.ready[tx.Home]
+		tx.passes = len(r.others) > 0 && l.compare(r.others[0], tx) < 0
+		list := r.listOf(tx)
+		*list = (*list)[1:]
 		paid := l.tickets.Ticket(tx.Wallet)
 		cover := l.cover(tx, paid)
 		if cover != Uncovered || paid == nil {
@@ -72,14 +94,46 @@ func (l *Line) Next(timeLeft time.Duration) (*Tx, Cover) {
 	return nil, Uncovered
 }
 
-// first is the best transaction of the chain that has used the least time.
+// first is the next transaction of the chain that has used the least time.
 func (l *Line) first() (tx *Tx) {
-	for _, ready := range l.ready {
-		if len(ready) > 0 && (tx == nil || l.chainGoesFirst(ready[0], tx)) {
-			tx = ready[0]
+	for id := range l.ready {
+		next := l.firstOf(id)
+		if next != nil && (tx == nil || l.chainGoesFirst(next, tx)) {
+			tx = next
 		}
 	}
 	return tx
+}
+
+// firstOf is a chain's best transaction, unless its light ones are due. It is nil if there is none.
+func (l *Line) firstOf(id sequence.ChainID) *Tx {
+	r := l.ready[id]
+	switch {
+	case len(r.light)+len(r.others) == 0:
+		return nil
+	case len(r.light) == 0:
+		return r.others[0]
+	case len(r.others) == 0, l.compare(r.light[0], r.others[0]) <= 0, l.mayPass(r.light[0], r.others[0]):
+		return r.light[0]
+	}
+	return r.others[0]
+}
+
+// lightAdvantage is how many times as much another transaction must bid to keep a light one out of its share. A tip is for each
+// gas that a transaction pays for, which says nothing about its search: one that aborts may take so many times as long, and pay less.
+const lightAdvantage = 10
+
+func (l *Line) mayPass(light, other *Tx) bool {
+	if l.byBidsAlone || !l.queue.home(light.Home).owesLightOnes() {
+		return false
+	}
+	return fees.For(lightAdvantage, light.rank).Cmp(other.rank) >= 0
+}
+
+// ForAuction lets no transaction pass a better one, as the line is only for pricing the best.
+func (l *Line) ForAuction() *Line {
+	l.byBidsAlone = true
+	return l
 }
 
 func (l *Line) chainGoesFirst(a, b *Tx) bool {
@@ -121,7 +175,7 @@ func (l *Line) Included(tx *Tx) {
 // LeftOut returns the transactions that would have a cover, if there were time.
 func (l *Line) LeftOut() (txs []*Tx) {
 	for _, id := range slices.Sorted(maps.Keys(l.ready)) {
-		for _, tx := range l.ready[id] {
+		for _, tx := range slices.Concat(l.ready[id].light, l.ready[id].others) {
 			if l.tickets.Ticket(tx.Wallet) != nil || l.cover(tx, nil) != Uncovered {
 				txs = append(txs, tx)
 			}

@@ -47,8 +47,24 @@ type Queue struct {
 
 // home is one chain's part of the queue. Chains take turns, because a chain's owner gets its own tips back.
 type home struct {
-	used time.Duration // halves with each turn
+	// These halve with each turn.
+	used                  time.Duration
+	paidLight, paidOthers time.Duration // the parts of it that their senders answer for
 	flood
+}
+
+// owesLightOnes says that light transactions have had less of a full queue's time than the others.
+func (h *home) owesLightOnes() bool { return h.isFull() && h.paidLight < h.paidOthers }
+
+func (h *home) notePaid(a Attempt) {
+	if a.Tx.light {
+		h.paidLight += a.Took
+	} else {
+		h.paidOthers += a.Took
+	}
+	if !a.Tx.passes { // else its tip would not get the others in
+		h.notePayment(a.Ended, a.Tx.rank)
+	}
 }
 
 func (q *Queue) home(id sequence.ChainID) *home {
@@ -78,6 +94,8 @@ func (q *Queue) EndTurn(now time.Time, chains []sequence.ChainID, leftOut []*Tx)
 	for _, id := range chains {
 		h := q.home(id)
 		h.used /= 2
+		h.paidLight /= 2
+		h.paidOthers /= 2
 		full := slices.ContainsFunc(leftOut, func(tx *Tx) bool { return tx.Home == id })
 		q.going.Store(id, goingTip{h.endTurn(now, full), now})
 	}
@@ -138,7 +156,7 @@ func (q *Queue) Count(a Attempt, tickets Tickets) {
 	// The overrun of a free miss is not the queue's: else junk would stop those who pay.
 	if a.Result == Included || a.Result == Missed && a.Cover == Ticket {
 		q.overrun += a.Late
-		h.notePayment(a.Ended, a.Tx.rank)
+		h.notePaid(a)
 	}
 }
 

@@ -65,6 +65,11 @@ func TestOrderAndCover(t *testing.T) {
 		"under fcfs only arrival":   {txs: []*Tx{sent('a', 1), sent('b', 2)}, fcfs: true, want: "a allowance, b allowance"},
 		"until the queue is full":   {txs: []*Tx{sent('a', 1), sent('b', 2)}, fcfs: true, full: true, want: "b allowance, a allowance"},
 		"chains take turns":         {txs: []*Tx{sent('b', 9, onB), sent('c', 9, onB), sent('a', 1)}, want: "b allowance, a allowance, c allowance"},
+		"light ones have no right":  {txs: []*Tx{sent('a', 1), sent('b', 2, heavy), sent('c', 2, heavy)}, want: "b allowance, c allowance, a allowance"},
+		"but half of a full queue":  {txs: []*Tx{sent('a', 1), sent('b', 1), sent('c', 2, heavy), sent('d', 2, unmeasured), sent('e', 2, heavy)}, full: true, want: "c allowance, a allowance, d allowance, b allowance, e allowance"},
+		"up to a tenth of a bid":    {txs: []*Tx{sent('a', 1), sent('b', 10, heavy), sent('c', 10, heavy)}, full: true, want: "b allowance, a allowance, c allowance"},
+		"not below":                 {txs: []*Tx{sent('a', 1), sent('b', 11, heavy), sent('c', 11, heavy)}, full: true, want: "b allowance, c allowance, a allowance"},
+		"and all that they win":     {txs: []*Tx{sent('a', 2), sent('b', 2), sent('c', 1, heavy)}, full: true, want: "a allowance, b allowance, c allowance"},
 		"a tip passes no nonce":     {txs: []*Tx{sent('a', 9, second), sent('a', 1), sent('b', 2)}, want: "b allowance, a allowance, a allowance"},
 		"a pause holds later ones":  {txs: []*Tx{sent('a', 1, paused), sent('a', 1, second)}},
 		"a predecessor ends it":     {txs: []*Tx{sent('a', 1), sent('a', 1, second, paused)}, want: "a allowance, a allowance"},
@@ -113,6 +118,20 @@ func TestOrderAndCover(t *testing.T) {
 			require.Equal(t, c.want, strings.Join(got, ", "))
 		})
 	}
+}
+
+func TestOnlyPaidSearchesUseTheLightShare(t *testing.T) {
+	q, book := new(Queue), newBook()
+	line := func() *Line { return q.Line([]*Tx{sent('a', 1), sent('b', 2, heavy)}, book, false) }
+	next := func(l *Line) *Tx {
+		tx, _ := l.Next(time.Second)
+		return tx
+	}
+	q.EndTurn(start, []sequence.ChainID{chainA}, []*Tx{sent('a', 1)})
+	q.Count(Attempt{Tx: next(line()), Cover: Allowance, Result: Included, Took: time.Millisecond}, book)
+	q.Count(Attempt{Tx: next(line()), Cover: Allowance, Result: Missed, Took: 100 * time.Millisecond}, book)
+	require.EqualValues(t, 'a', next(line()).Address[0], "free junk has taken the share")
+	require.EqualValues(t, 'b', next(line().ForAuction()).Address[0])
 }
 
 func TestWithoutItsMarginATransactionUsesItsTicket(t *testing.T) {

@@ -37,14 +37,16 @@ type Tx struct {
 
 	rank     *big.Int // its tip, or its ticket's
 	noMargin bool     // twice its measure cannot be served now
+	light    bool     // what isLight said when it was offered
+	passes   bool     // it has got its turn out of the light ones' share, ahead of a better one
 }
 
-// mayBind says that it cannot miss, or that its measure shows what it needs. One that was measured as local does not bind: the
-// state may have changed, and its catch would run.
-func (tx *Tx) mayBind() bool {
+func (tx *Tx) mayBind() bool { return tx.light && !tx.NeverAlone && !tx.noMargin }
+
+// isLight says that it cannot miss, or that its measure shows a short search. One that was measured as local is not light: the
+// state may have changed, and if it bound, its catch would run.
+func (tx *Tx) isLight() bool {
 	switch {
-	case tx.NeverAlone, tx.noMargin:
-		return false
 	case tx.Gas <= params.TxGas:
 		return true
 	case tx.HasMissed:

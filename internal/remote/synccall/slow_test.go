@@ -6,10 +6,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
 // A busy unpatched client makes slots late, and searches longer than a fair share. A wallet then waits for as many subblocks as the
@@ -41,4 +43,32 @@ func TestWalletBehindJunkAtASlowLeader(t *testing.T) {
 			})
 		}
 	}
+}
+
+// Junk that has gone around the gateways outbids wallets by one wei, pays, and takes more time than the leaders have.
+func TestWalletsPassAFloodOfLongSearches(t *testing.T) {
+	for _, leaders := range []int{1, 4} {
+		m := newMarket(t, leaders)
+		m.junk = func() { m.flood(2*m.turnful(), order{to: catches, gas: 60_000, tip: wide(1_000_001)}, nil) }
+		var sent []*types.Transaction
+		for i := range 3 {
+			sent = append(sent, m.accepted(order{from: wallets[i], to: counts, gas: 200_000, tip: wide(1_000_000)}))
+		}
+		m.pass(leaders) // each finds its queue full
+		require.Zero(t, m.countPaid(sent))
+		for _, tx := range sent {
+			m.getsIn(tx)
+		}
+	}
+}
+
+// The going tip is also for transactions that are not light, so those that pass them must not lower it.
+func TestLightOnesDoNotLowerTheGoingTip(t *testing.T) {
+	m := newMarket(t, 1)
+	m.junk = func() {
+		m.flood(2*m.turnful(), order{to: catches, gas: 60_000, tip: wide(1_000_000)}, nil)
+		m.flood(1, order{to: counts, gas: 200_000, tip: wide(500_000)}, m.light)
+	}
+	m.pass(10)
+	require.EqualValues(t, 1_000_000, m.leader.GoingTip(sequence.ChainID(chainA)).Int64())
 }
