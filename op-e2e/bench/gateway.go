@@ -72,7 +72,7 @@ func (c *Config) gateway(ctx context.Context, r *Report) {
 }
 
 func (c *Config) gatewayLoads(ctx context.Context, r *Report, systems []programs, which loads) {
-	for round := range cmp.Or(c.Rounds, c.pick(1, 3)) {
+	for round := range cmp.Or(c.Rounds, c.pick(1, headlineRounds)) {
 		for _, p := range systems {
 			p.gateway = p.sequencer != Stock
 			c.onLargeState(ctx, r, fmt.Sprintf("%s, gateway, round %d", p.name(), round+1), p.engines, func(ctx context.Context, state largeState) error {
@@ -220,7 +220,7 @@ func (g *gatewayRun) once(ctx context.Context, senders []*sender, work workload)
 
 func (g *gatewayRun) measure(ctx context.Context, loads ...walletLoad) error {
 	for _, l := range loads {
-		txs, unsigned := g.signFor(ctx, l, warmUp+g.seconds+3)
+		txs, unsigned := g.signFor(ctx, l, warmUp+g.secondsOf(l)+3)
 		had, unread := g.sunk(ctx)
 		if err := cmp.Or(unsigned, unread); err != nil {
 			return err
@@ -245,6 +245,15 @@ func (g *gatewayRun) measure(ctx context.Context, loads ...walletLoad) error {
 	return nil
 }
 
+// secondsOf is the length of a load's window. Remote writers wait for several blocks, so they come in waves, and a window has to
+// span some of those.
+func (g *gatewayRun) secondsOf(l walletLoad) int {
+	if l.remote == 1 {
+		return 3 * g.seconds
+	}
+	return g.seconds
+}
+
 // steadyWindow measures once every sender has sent. Until then a gateway admits more than the blocks take, and the window would
 // have that work without its transactions.
 func (g *gatewayRun) steadyWindow(ctx context.Context, l walletLoad, txs load) (_ *window, sent int, _ error) {
@@ -258,7 +267,7 @@ func (g *gatewayRun) steadyWindow(ctx context.Context, l walletLoad, txs load) (
 		return err
 	})
 	firstRound.Wait()
-	w, err := g.under(ctx, string(l.rate), g.seconds, nil)
+	w, err := g.under(ctx, string(l.rate), g.secondsOf(l), nil)
 	end()
 	unsent := sending.Wait()
 	return w, sent, cmp.Or(unsent, err)

@@ -19,6 +19,9 @@ const (
 	roundTime = 4 * time.Minute
 )
 
+// headlineRounds are run of what the README shows. Two rounds can differ by half.
+const headlineRounds = 3
+
 // Chains is how many rollups a system has. Stock sequences each alone.
 const Chains = 2
 
@@ -32,14 +35,14 @@ type measurement func(ctx context.Context, s *system, senders []*sender) (figure
 func (c *Config) onClient(ctx context.Context, r *Report) {
 	client := c.unpatched()
 	systems := append(c.sharedOn(client), c.stockOn(client))
-	c.sideBySide(ctx, r, 2, systems, c.messages, c.empty, c.light)
-	c.inTurn(ctx, r, 2, systems, c.saturate, c.bundles)
+	c.sideBySide(ctx, r, headlineRounds, systems, c.messages, c.empty, c.light)
+	c.inTurn(ctx, r, 1, systems, c.saturate, c.bundles)
 }
 
 // onGeth compares systems that each have their own op-geth.
 func (c *Config) onGeth(ctx context.Context, r *Report) {
 	systems := append(c.sharedOn(devnet.Process), c.stockOn(devnet.Stock))
-	c.sideBySide(ctx, r, 1, systems, c.messages, c.light)
+	c.sideBySide(ctx, r, headlineRounds, systems, c.messages, c.light)
 	c.inTurn(ctx, r, 1, systems, c.saturate, c.bundles)
 }
 
