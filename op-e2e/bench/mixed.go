@@ -68,7 +68,7 @@ func (c *Config) onLargeState(ctx context.Context, r *Report, what string, engin
 // mixed finds the highest rate of the real workload. The systems take turns.
 func (c *Config) mixed(ctx context.Context, r *Report) {
 	systems := slices.Concat(c.sharedOn(devnet.Process), c.sharedOn(c.unpatched()), []programs{c.stockOn(c.unpatched())})
-	for round := range cmp.Or(c.Rounds, c.pick(1, 3)) {
+	for round := range cmp.Or(c.Rounds, c.pick(1, headlineRounds)) {
 		for _, p := range systems {
 			c.onLargeState(ctx, r, fmt.Sprintf("%s, round %d", RampName(p.name()), round+1), p.engines, func(ctx context.Context, state largeState) error {
 				return c.deploy(ctx, p, state.dir, func(s *system) error { return c.climb(ctx, r, s, state) })

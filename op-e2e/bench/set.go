@@ -55,6 +55,12 @@ func (b backlogRow) nameAt(blockTime uint64) string {
 	return BacklogName(b.name(), b.operators, blockTime)
 }
 
+// isInHeadline says that the README compares it: our set with stock, at blocks of one second.
+func (b backlogRow) isInHeadline(blockTime uint64) bool {
+	ourSet := b.sequencer == Ours && b.operators == setSize && b.partner == nil
+	return blockTime == 1 && (ourSet || b.sequencer == Stock)
+}
+
 // backlogRows are those of one block time that Config.Rows selects.
 func (c *Config) backlogRows(blockTime uint64) (rows []backlogRow) {
 	for _, engines := range []devnet.EngineMode{devnet.Process, c.unpatched()} {
@@ -80,8 +86,11 @@ func (c *Config) set(ctx context.Context, r *Report) {
 		own.oneChain = true
 		own.Devnet.L2BlockTime = seconds
 		own.large.of = map[devnet.EngineMode]largeState{}
-		for range cmp.Or(c.Rounds, 1) {
+		for round := range cmp.Or(c.Rounds, c.pick(1, headlineRounds)) {
 			for _, row := range rows {
+				if round > 0 && c.Rounds == 0 && !row.isInHeadline(seconds) {
+					continue
+				}
 				own.onOwnCores(ctx, r, row, seconds, func(ctx context.Context, d *deployment, state largeState) error { return own.burst(ctx, r, d, state) })
 			}
 			slices.Reverse(rows)

@@ -13,9 +13,9 @@ import (
 // none stands for what was not measured.
 const none = "–"
 
-// number has three significant digits: rounds differ by more.
+// number has two significant digits: even those differ between rounds.
 func number(v float64) string {
-	rounded, _ := strconv.ParseFloat(strconv.FormatFloat(v, 'e', 2, 64), 64)
+	rounded, _ := strconv.ParseFloat(strconv.FormatFloat(v, 'e', 1, 64), 64)
 	return grouped(rounded)
 }
 
@@ -41,12 +41,16 @@ func spread(v bench.Values) string {
 	return fmt.Sprintf("%s (%s to %s)", number(median), number(least), number(most))
 }
 
-// ratio is that of the medians.
+// ratio is that of the medians, with two digits.
 func ratio(of, to bench.Values) string {
 	if len(of) == 0 || to.Median() == 0 {
 		return none
 	}
-	return fmt.Sprintf("%.2f", of.Median()/to.Median())
+	r := of.Median() / to.Median()
+	if r >= 0.995 {
+		return fmt.Sprintf("%.1f", r)
+	}
+	return fmt.Sprintf("%.2f", r)
 }
 
 func percentiles(p50, p99 float64) string {

@@ -87,32 +87,6 @@ func (r *results) spreads(l line) []string {
 	return r.ofThree(l.name, func(system string) string { return spread(r.Figures[system][l.figure]) })
 }
 
-// nearlyFull is the percentage from which the size of blocks may be what has limited a rate.
-const nearlyFull = 90
-
-func (r *results) headline() string {
-	var rows [][]string
-	for _, l := range []line{
-		{bench.MixedRate, "Real workload: most transactions a second"}, {bench.GatewayRate, "The same in single requests, ours through the gateway"},
-		{bench.RemoteWriteRate, "Remote writes a second"},
-		lightCPU, lightP50, messageP50,
-	} {
-		rows = append(rows, r.spreads(l))
-	}
-	text := table(rows, append([]string{"two chains"}, r.three()...)...)
-	if text == "" {
-		return ""
-	}
-	text += "\n" + r.setHeadline()
-	text += fmt.Sprintf("\nMeasured on %d cores (%s).%s\n", r.Machine.CPUs, r.Machine.CPU, r.rethBuild())
-	for _, system := range r.three() {
-		if full := r.Figures[system][bench.MixedFull].Median(); full >= nearlyFull {
-			text += fmt.Sprintf("At its fullest step, %s used %.0f %% of the gas or DA limit.\n", system, full)
-		}
-	}
-	return text
-}
-
 // ratios compares a figure of each of our systems with some other values.
 func (r *results) ratios(name string, f bench.Figure, to func(client string) bench.Values) []string {
 	row := []string{name, none}
@@ -156,15 +130,6 @@ func (r *results) gateway() string {
 // backlog returns the figures of a system under a backlog.
 func (r *results) backlog(system string, operators int, blockTime uint64) map[bench.Figure]bench.Values {
 	return r.Figures[bench.BacklogName(system, operators, blockTime)]
-}
-
-// setHeadline is for blocks of one second, as the other table is. Longer ones reach the gas limit, which would hold stock back.
-func (r *results) setHeadline() string {
-	var rows [][]string
-	for i, name := range []string{"One operator", "A set of two"} {
-		rows = append(rows, r.ofThree(name, func(system string) string { return spread(r.backlog(system, i+1, 1)[bench.BacklogRate]) }))
-	}
-	return table(rows, append([]string{"one chain under a backlog, a core for each operator: transactions a second"}, r.three()...)...)
 }
 
 func (r *results) set() string {
