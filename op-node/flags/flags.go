@@ -299,14 +299,14 @@ var (
 	}
 	FillLead = &cli.DurationFlag{
 		Name:     "shared-sequencer.fill-lead",
-		Usage:    "How long before a slot's timestamp its blocks are filled from the mempools. Slow fills start earlier: in a set, by up to half a subblock interval.",
+		Usage:    "How long before a slot's timestamp its blocks are filled from the mempools. Slow fills start earlier, up to a whole subblock interval before their subblock ends.",
 		EnvVars:  env("FILL_LEAD"),
 		Value:    sequencer.DefaultConfig().FillLead,
 		Category: Category,
 	}
 	SealLead = &cli.DurationFlag{
 		Name:     "shared-sequencer.seal-lead",
-		Usage:    "How long before a slot's timestamp its blocks are sealed. Slow seals start earlier, by up to half a subblock interval.",
+		Usage:    "How long before a slot's timestamp its blocks are sealed. Slow seals start earlier.",
 		EnvVars:  env("SEAL_LEAD"),
 		Value:    sequencer.DefaultConfig().SealLead,
 		Category: Category,

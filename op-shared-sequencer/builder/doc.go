@@ -27,9 +27,9 @@
 // bundle runs once to show its bill, and then waits for room without running (queue.go). Envelopes get their room when they are
 // listed (slots/rooms.go).
 //
-// Fills start late to keep latency low, and earlier if recent fills or seals were slow (plan/window.go). Bundles may overrun a
-// short subblock, as long as the proposal stays in time (turns.go). The leader also caps a subblock at a size that the set has
-// recently agreed on within one round.
+// Fills start late to keep latency low, and earlier if recent fills or seals were slow. Package planner decides how long
+// they take, and slots/timetable.go puts that on the clock. Bundles may overrun a short subblock, as long as the proposal stays in
+// time (turns.go). The leader also caps a subblock at a size that the set has recently agreed on within one round.
 //
 // # Why a transaction waits
 //
