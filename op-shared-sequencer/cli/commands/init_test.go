@@ -86,7 +86,8 @@ func TestInitSet(t *testing.T) {
 	}
 	run(t, genesis...).ok(t)
 	for i, dir := range dirs {
-		initIn(t, dir, append(second, "--host", hosts[i])...).ok(t)
+		out := initIn(t, dir, append(second, "--host", hosts[i])...).ok(t)
+		require.Contains(t, out, "open only to the other operators and the followers: port 26656\nopen only to the other operators: port 30303, 30304\n")
 		peers := content(t, "", accepted(t, dir)["OP_NODE_SHARED_SEQUENCER_CONSENSUS_PEERS_FILE"])
 		require.Contains(t, peers, cards[1-i].Peer)
 		require.NotContains(t, peers, cards[i].Peer)

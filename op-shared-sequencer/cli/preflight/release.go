@@ -23,7 +23,8 @@ func (c *checker) release(ctx context.Context, e *engine.Client) {
 	case named == "":
 		c.unchecked("chain %s: its client is this project's op-geth, but does not tell its release: compare op-geth --version with %s", e.Chain(), version.String())
 	case named != version.String():
-		c.warn("chain %s: its client is %s, and op-node is %s: they work together, but give both the newer release, which has fixes for each", e.Chain(), geth.Program, version.String())
+		c.warn("chain %s: its client is %s, and this program is %s: they work together, but give the client, op-node and op-shared-sequencer the newer release, which has fixes for each",
+			e.Chain(), geth.Program, version.String())
 	default:
 		c.fine("chain %s: its client is this project's op-geth, of op-node's release", e.Chain())
 	}

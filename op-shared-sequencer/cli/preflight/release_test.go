@@ -38,14 +38,14 @@ func TestOnlineFindsAForgottenOpGeth(t *testing.T) {
 	highest := protocol.Highest()
 	for want, methods := range map[string]enginetest.Answers{
 		same: opGethOf(version.String(), highest),
-		"warning: chain 10: its client is op-geth v0.2.0-dev+207edbf0, and op-node is v": opGethOf("v0.2.0-dev+207edbf0", highest),
-		"warning: chain 10: its client is op-geth v0.1.4, and op-node is v":              {"engine_sessionReplay": exists},
-		"chain 10: its client is op-geth v0.1.3, which serves protocol versions up to 3": {"engine_sessionMarket": exists, "engine_sessionProbe": exists},
-		"chain 10: its client is op-geth v0.1.2, which serves protocol versions up to 2": {"engine_sessionProbe": exists},
-		"chain 10: its client is op-geth v0.1.1 or older":                                {},
-		"chain 10: its client is op-geth v0.7.0, which serves":                           opGethOf("v0.7.0", highest-1),
-		"warning: chain 10: its client does not tell which protocol versions":            {"engine_sessionReplay": `{"code":-32000,"message":"shutting down"}`},
-		"not checked: chain 10: its client is this project's op-geth, but does not tell": {"engine_sessionProtocol": fmt.Sprintf(`"%#x"`, highest)},
+		"warning: chain 10: its client is op-geth v0.2.0-dev+207edbf0, and this program is v": opGethOf("v0.2.0-dev+207edbf0", highest),
+		"warning: chain 10: its client is op-geth v0.1.4, and this program is v":              {"engine_sessionReplay": exists},
+		"chain 10: its client is op-geth v0.1.3, which serves protocol versions up to 3":      {"engine_sessionMarket": exists, "engine_sessionProbe": exists},
+		"chain 10: its client is op-geth v0.1.2, which serves protocol versions up to 2":      {"engine_sessionProbe": exists},
+		"chain 10: its client is op-geth v0.1.1 or older":                                     {},
+		"chain 10: its client is op-geth v0.7.0, which serves":                                opGethOf("v0.7.0", highest-1),
+		"warning: chain 10: its client does not tell which protocol versions":                 {"engine_sessionReplay": `{"code":-32000,"message":"shutting down"}`},
+		"not checked: chain 10: its client is this project's op-geth, but does not tell":      {"engine_sessionProtocol": fmt.Sprintf(`"%#x"`, highest)},
 	} {
 		client := ourOpGeth(t, methods)
 		found := "\n" + strings.Join(newOperator(t).check(t, Options{Online: true}, "--l1="+client, "--vn.10.l2="+client), "\n")

@@ -3,6 +3,7 @@ package setup
 import (
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/envfile"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/card"
@@ -81,11 +82,7 @@ func (r *run) explainStart(w io.Writer) {
 		fmt.Fprintln(w)
 	}
 	if r.Set != nil && !r.hidden() && !r.follows() {
-		fmt.Fprintf(w, "open only to the other operators: port %s", r.consensusPort())
-		for i, c := range r.ownEngines() {
-			fmt.Fprintf(w, ", %s", r.poolPort(i, c))
-		}
-		fmt.Fprintln(w)
+		r.explainFirewall(w)
 	}
 	r.printNotes(w)
 	if r.first != nil {
@@ -96,7 +93,7 @@ func (r *run) explainStart(w io.Writer) {
 		r.explainFollower(w)
 		return
 	}
-	fmt.Fprintln(w, "\nNext, if no other sequencer runs these chains (else follow docs/adopting.md):")
+	fmt.Fprintln(w, "\nNext, start this node, or restart it if it runs. If another sequencer has these chains, follow docs/adopting.md instead.")
 	for _, line := range r.startCommands() {
 		fmt.Fprintln(w, "  "+line)
 	}
@@ -111,6 +108,18 @@ func (r *run) explainStart(w io.Writer) {
 	fmt.Fprintf(w, `Blocks become safe when one op-batcher runs for each chain. Its endpoints are in op-batcher-<chain>.env. In a trial:
   devnet batcher%s >batcher.log &
 `, r.dirFlag())
+}
+
+// explainFirewall says who dials an operator: followers take part in its consensus network, but share no mempool.
+func (r *run) explainFirewall(w io.Writer) {
+	fmt.Fprintln(w, "open only to the other operators and the followers: port", r.consensusPort())
+	var pools []string
+	for i, c := range r.ownEngines() {
+		pools = append(pools, r.poolPort(i, c))
+	}
+	if len(pools) > 0 {
+		fmt.Fprintln(w, "open only to the other operators: port", strings.Join(pools, ", "))
+	}
 }
 
 func (r *run) printNotes(w io.Writer) {

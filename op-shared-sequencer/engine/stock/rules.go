@@ -75,7 +75,7 @@ func (x *examination) probeRules(ctx context.Context) {
 		}
 	}
 	if followed > 0 {
-		x.Works = append(x.Works, fmt.Sprintf("%d of the %d rules in which versions of op-reth differ (the rest have lines of their own, or are not in force yet)", followed, len(rules)))
+		x.Works = append(x.Works, fmt.Sprintf("%d of the %d rules in which clients' versions differ (any other is not in force yet, or has a line of its own)", followed, len(rules)))
 	}
 	if len(others) > 0 {
 		x.Lacks = append(x.Lacks, Lack{Rules, "anybody can make the client and op-node differ about a block, as it does not follow these rules: " +

@@ -48,7 +48,7 @@ func TestProbeRules(t *testing.T) {
 		return ""
 	})
 	r, others := otherRules(t, cfg)
-	require.Contains(t, r.Works, "1 of the 6 rules in which versions of op-reth differ (the rest have lines of their own, or are not in force yet)")
+	require.Contains(t, r.Works, "1 of the 6 rules in which clients' versions differ (any other is not in force yet, or has a line of its own)")
 	require.Len(t, r.Unchecked, 2)
 	require.Contains(t, r.Unchecked[0], "(deposits with more than 49,152 bytes of init code run): debug_traceBlock: Method not found: expected debug in")
 	require.Contains(t, others, "these rules: Lagoon's input limit of BLS12-381 G1MSM; ")
