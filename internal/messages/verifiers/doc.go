@@ -8,5 +8,13 @@
 //	dependency-sets.json                  the sets of the last start
 //	root-set.json                         whose super roots the RPC's root serves
 //
+// The RPC's root never passes to another set: once its set has left, it answers 404 until that set returns. As long as no
+// chain has Lagoon or shares a set, the root and each set's path cover all chains, as op-supernode does.
+//
+// A super root covers the chains that the node verified at its timestamp, so a chain that joins is in no earlier root. A node
+// knows only the changes that it has seen itself. For earlier timestamps, it assumes the oldest set that it knows.
+//
+// With several sets, the supernode_* metrics have the label dependency_set, which is the set's lowest chain.
+//
 // [Read] only looks, so that check-config can use it beside a running node.
 package verifiers

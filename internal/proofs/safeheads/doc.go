@@ -10,6 +10,8 @@
 //     node's [Dir].
 //  2. The node calls [Dir.Import], which merges the file into its SafeDB and deletes it.
 //
+// If two sources name different L1 blocks for one safe head, the earlier block is kept, unless L1 has orphaned it.
+//
 // The SafeDB itself notices gaps, and refuses questions about them (op-node/patches). Upstream's does neither, so
 // [Dir.HandBack] gives it only a history without gaps.
 package safeheads

@@ -3,6 +3,14 @@
 // A node records the schedule under which it derives. A new schedule is either a correction or a mistake, and only blocks
 // can tell which: the first block of most forks has upgrade transactions, which no user can send. So a node compares the
 // new schedule with its own blocks and with those that its set has agreed on. The package does no I/O but for the record.
+//
+// The node compares the first block of each changed fork, unless it has no record:
+//
+//   - It has not reached that block, or the block fits the new schedule. It continues. If its client has other data than before,
+//     it drops the safe heads and verified results that the client does not confirm, and makes them again.
+//   - The block does not fit, and the set's agreed block does. It derives that block and all later ones again, and verifies the
+//     dependency set's messages again.
+//   - In any other case, such as a mistyped time or a client that has lost the block, it stops the chain and keeps its blocks.
 package schedule
 
 import (

@@ -1,6 +1,11 @@
 // Package audit checks afterwards what a ledger says was agreed on: who led and voted, whether the
 // blocks contain it, and whether each subblock follows the stated rules for the order. It does not
 // see everything that a leader saw, and docs/cli.md#audit lists what remains open.
+//
+// Under the order priority, each fill takes the highest tip next. That rule does not apply to an account that already has a
+// transaction in the block, nor to the accounts that the clients treat as local. The ledger does not show payments by contracts,
+// so a bundle that seems to be outbid is no violation. Wallets' transactions have their own queue, and neither their bids nor
+// their arrival are compared.
 package audit
 
 import (

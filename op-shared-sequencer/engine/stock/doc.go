@@ -28,7 +28,8 @@
 // This only fills the cache, so operators get the same results whatever they have cached. Reading ahead runs new transactions
 // through the same reader, in a block that is thrown away (ahead.go). Fills, plain bundles and relays may give up with
 // engine.ErrCold; the transaction is then read in the background (cold.go). Agreed steps, decrypted bundles and deposits always
-// run to the end.
+// run to the end. So their senders can delay a slot with keys that depend on each other and differ between a trace and the block,
+// such as keys derived from the sender's balance after the L1 fee. Nobody pays for the attempts that give up.
 //
 // # Differences
 //

@@ -38,7 +38,15 @@ type Name = keyof typeof matchers
 /**
  * A plugin for chai that replaces Hardhat's `changeEtherBalance`, `changeEtherBalances`, `changeTokenBalance` and
  * `changeTokenBalances`. They take the same arguments, allow for the deposit and the carriers in a block, and look at
- * the chain whose `ethers` they get.
+ * the chain whose `ethers` they get. Hardhat 2 passes no `ethers`: they then look at the token's chain, and for ether at the
+ * transaction's.
+ *
+ * They compare the balances before and after the transaction's block, or on another chain those of the block that was mined
+ * with it. That covers remote calls, and the messages of a plain transaction. It does not cover the messages of a remote
+ * transaction, which arrive a block later. The sender's fee is left out, unless you pass `{ includeFee: true }`.
+ *
+ * They refuse a block that also has somebody else's transaction, carrier or message, which you can get when you mine by hand.
+ * An assertion with `.not` then fails too. In a chain of assertions, put `emit` before them.
  *
  * @example
  * use(balanceMatchers)
