@@ -13,7 +13,7 @@ import (
 
 // Messages, alerts, scripts and comments name a page by its path from the root, and a section by its anchor or in quotes.
 func TestLinksFromCode(t *testing.T) {
-	link := regexp.MustCompile(`\b((?:(?:docs|spec|ops|op-node|packages|client)/[\w/-]+|ARCHITECTURE|CONTRIBUTING|SECURITY)\.md)(?:#([\w-]+)|, "([A-Z][\w ]+)")?`)
+	link := regexp.MustCompile(`\b((?:(?:docs|spec|ops|op-e2e|op-node|packages|client)/[\w/-]+|ARCHITECTURE|CHANGELOG|CONTRIBUTING|SECURITY)\.md)(?:#([\w-]+)|, "([A-Z][\w ]+)")?`)
 	anchors := map[string][]string{}
 	for _, p := range pages(t) {
 		anchors[p.path] = headings(p)
