@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Whatever the threat model says that a party cannot do is a row of a table, with tests that exist.
+// Whatever the threat model or the list of attacks says that a party cannot do is a row of a table, with tests that exist.
 func TestEveryCannotIsTried(t *testing.T) {
 	const header = "| cannot | tried by |"
 	var (
@@ -39,19 +39,22 @@ func TestEveryCannotIsTried(t *testing.T) {
 			}
 		}
 	}
-	claims, inTable := 0, false
-	for i, line := range strings.Split(read("docs/threat-model.md"), "\n") {
-		tests := reference.FindAllStringSubmatch(line, -1)
-		for _, m := range tests {
-			assert(t, defined[m[1]], "threat-model.md:%d: there is no %s", i+1, m[1])
-		}
-		inTable = line == header || (inTable && strings.HasPrefix(line, "|"))
-		switch {
-		case !inTable:
-			assert(t, !denial.MatchString(line), "threat-model.md:%d: a claim without a test: move it into a table %q", i+1, header)
-		case line != header && !strings.HasPrefix(line, "|--"):
-			claims++
-			assert(t, len(tests) > 0, "threat-model.md:%d: name a test that tries this, as `package.TestName`", i+1)
+	claims := 0
+	for _, file := range []string{"docs/threat-model.md", "spec/threats.md"} {
+		inTable := false
+		for i, line := range strings.Split(read(file), "\n") {
+			tests := reference.FindAllStringSubmatch(line, -1)
+			for _, m := range tests {
+				assert(t, defined[m[1]], "%s:%d: there is no %s", file, i+1, m[1])
+			}
+			inTable = line == header || (inTable && strings.HasPrefix(line, "|"))
+			switch {
+			case !inTable:
+				assert(t, !denial.MatchString(line), "%s:%d: a claim without a test: move it into a table %q of spec/threats.md", file, i+1, header)
+			case line != header && !strings.HasPrefix(line, "|--"):
+				claims++
+				assert(t, len(tests) > 0, "%s:%d: name a test that tries this, as `package.TestName`", file, i+1)
+			}
 		}
 	}
 	require.Greater(t, claims, 20)

@@ -175,7 +175,7 @@ func caught() []byte {
 	return must(actorContract().ABI.Methods["run"].Outputs.Pack(crypto.Keccak256Hash(nothing()), false, []byte{}))
 }
 
-// These are the limits that docs/threat-model.md states.
+// These are the limits that spec/threats.md states.
 func TestWhatALeaderCanStillDo(t *testing.T) {
 	t.Run("force a bare catch at home", func(t *testing.T) {
 		w := bracketed.world(t)
