@@ -18,38 +18,51 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 )
 
-// What is tested of docs/rpc.md:
+// What is tested of docs/rpc.md, and of spec/rpc.md, which has the methods that apps do not call themselves:
 //
-//   methods   each has a section, and each section a method
+//   methods   each has one section, and each section a method. The manual links to those of the specification
 //   examples  params and result of each section are what the method takes and answers
 //   fields    each field of params and result is named in the section, or in that of a method
 //             that the section names
 //   errors    each code, and each kind of an error's data, is in docs/limits.md
 
 func page(t *testing.T, name string) string {
-	text, err := os.ReadFile(filepath.Join("..", "..", "docs", name))
+	text, err := os.ReadFile(filepath.Join("..", "..", name))
 	require.NoError(t, err)
 	return string(text)
 }
 
-func TestReferenceMethods(t *testing.T) {
+// sectionsOf returns a page's sections by the names of their methods.
+func sectionsOf(text string) map[string]string {
 	sections := map[string]string{}
-	for _, s := range strings.Split(page(t, "rpc.md"), "\n### ")[1:] {
+	for _, s := range strings.Split(text, "\n### ")[1:] {
 		title, body, _ := strings.Cut(s, "\n")
 		if name, ok := strings.CutPrefix(title, Namespace+"_"); ok {
 			body, _, _ = strings.Cut(body, "\n## ")
 			sections[name] = body
 		}
 	}
+	return sections
+}
+
+func TestReferenceMethods(t *testing.T) {
+	manual := page(t, "docs/rpc.md")
+	sections := sectionsOf(manual)
+	for name, body := range sectionsOf(page(t, "spec/rpc.md")) {
+		require.NotContains(t, sections, name, "both pages have this section")
+		link := "(../spec/rpc.md#" + strings.ToLower(Namespace+"_"+name) + ")"
+		require.Contains(t, manual, link, "docs/rpc.md does not list this method")
+		sections[name] = body
+	}
 	api := reflect.TypeFor[*methods]()
 	found := map[string]reflect.Method{}
 	for i := range api.NumMethod() {
 		m := api.Method(i)
 		name := strings.ToLower(m.Name[:1]) + m.Name[1:]
-		require.Contains(t, sections, name, "docs/rpc.md has no such section")
+		require.Contains(t, sections, name, "neither docs/rpc.md nor spec/rpc.md has this section")
 		found[name] = m
 	}
-	require.Len(t, sections, len(found), "docs/rpc.md has sections without a method")
+	require.Len(t, sections, len(found), "there are sections without a method")
 
 	blocks := regexp.MustCompile("(?s)```json\n(.*?)```")
 	named := regexp.MustCompile("`" + Namespace + "_(\\w+)`")
@@ -183,7 +196,7 @@ func TestReferenceErrors(t *testing.T) {
 	require.Len(t, codes, len(regexp.MustCompile(`(?m)^\s+Code\w+\s`).FindAllString(string(text), -1)), "every constant is a code")
 	require.NotEmpty(t, codes)
 	for _, c := range codes {
-		require.Contains(t, page(t, "limits.md"), "| "+c[1]+" |")
+		require.Contains(t, page(t, "docs/limits.md"), "| "+c[1]+" |")
 	}
 	for _, err := range []error{
 		bundlepool.ErrEmpty, bundlepool.ErrTooManyItems, bundlepool.ErrTooLarge, bundlepool.ErrExpired, bundlepool.ErrTooFarAhead,
@@ -191,12 +204,12 @@ func TestReferenceErrors(t *testing.T) {
 		bundlepool.ErrDuplicate, bundlepool.ErrNonceOrder, bundlepool.ErrGas, bundlepool.ErrRelay, bundlepool.ErrInvalidTx, bundlepool.ErrTerms,
 		bundlepool.ErrNonceUsed, bundlepool.ErrEnvelope, bundlepool.ErrEpoch, bundlepool.ErrUnfunded,
 	} {
-		require.Contains(t, page(t, "limits.md"), "`"+toRPC(&bundlepool.InvalidError{Kind: err}).Data.Kind+"`", "%v", err)
+		require.Contains(t, page(t, "docs/limits.md"), "`"+toRPC(&bundlepool.InvalidError{Kind: err}).Data.Kind+"`", "%v", err)
 	}
 	for _, err := range []error{
 		operators.ErrMalformed, operators.ErrNotOperator, operators.ErrDuplicate, operators.ErrEnded, operators.ErrExpiry,
 		operators.ErrNotApplicable, operators.ErrLimit,
 	} {
-		require.Contains(t, page(t, "limits.md"), "`"+toRPC(err).Data.Kind+"`", "%v", err)
+		require.Contains(t, page(t, "docs/limits.md"), "`"+toRPC(err).Data.Kind+"`", "%v", err)
 	}
 }

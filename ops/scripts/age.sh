@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Prints the tables of docs/hardware.md about old nodes.
+# Prints tables about old nodes. docs/hardware.md has the rows for full stores.
 #
 #   age.sh <number of chains>…
 set -euo pipefail

@@ -163,7 +163,7 @@ func TestBudgetAtEachLimit(t *testing.T) {
 	}
 }
 
-// routersGas is more than the router's own call takes, which is in no frame's gas. docs/sync-rules.md has this figure.
+// routersGas is more than the router's own call takes, which is in no frame's gas. spec/gateway.md has this figure.
 const routersGas = 300
 
 func TestBudgetSaysHowMuchGasIsLeft(t *testing.T) {

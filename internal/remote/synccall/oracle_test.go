@@ -18,7 +18,7 @@ import (
 )
 
 // From a seed, wallets do the same at a gateway and at a plain client, whose apps call local contracts. All answers, receipts and
-// states are equal, but for what docs/gateway.md#differences-from-a-client lists. A request that needs a sick chain may get an
+// states are equal, but for what spec/gateway.md#differences-from-a-client lists. A request that needs a sick chain may get an
 // error that viem retries instead.
 func TestGatewayIsLikeOneChain(t *testing.T) {
 	for _, seed := range testflags.Seeds(12) {

@@ -17,7 +17,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 )
 
-// The figures of this file are those of docs/limits.md and docs/gateway.md.
+// The figures of this file are those of docs/limits.md, spec/gateway.md and spec/resources.md.
 
 // way is to a path, by one transport.
 type way struct {
