@@ -336,7 +336,7 @@ func TestStoreKeepsEvidenceAndNoMore(t *testing.T) {
 	}
 }
 
-// TestEvidenceBytes prints the figures in docs/certificates.md.
+// TestEvidenceBytes prints the figures in spec/certificates.md.
 func TestEvidenceBytes(t *testing.T) {
 	for _, n := range []int{4, 10, 40} {
 		block := client.AgreedBlock{ChainID: 11155420, Number: 1 << 25, L1OriginNumber: 1 << 25, Transactions: 200, GasUsed: 1 << 25}

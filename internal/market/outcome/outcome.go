@@ -1,5 +1,5 @@
 // Package outcome decides what comes of work that has run and is priced: it is included, waits with a cause, or has failed.
-// docs/fees.md#full-blocks states the rule. It does no I/O.
+// spec/policy.md#full-blocks states the rule. It does no I/O.
 package outcome
 
 import (

@@ -59,7 +59,7 @@ func repaid(wei int64) func(*fees.Tx)        { return func(tx *fees.Tx) { tx.Rep
 func work(txs ...fees.Tx) []fees.Tx          { return txs }
 func own(tenths uint64, tip int64) []fees.Tx { return work(ran(fees.Own, tenths, tip)) }
 
-// The rule of docs/fees.md#full-blocks, and what else work has to pay for.
+// The rule of spec/policy.md#full-blocks, and what else work has to pay for.
 func TestDecide(t *testing.T) {
 	full, shared := block{waiting: 20}, block{waiting: 20, taken: 5}
 	const relayCost = tenth * baseFee

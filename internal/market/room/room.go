@@ -1,5 +1,5 @@
 // Package room divides a block between plain transactions and the work that goes ahead of them: bundles, envelopes, intents
-// and relays. docs/fees.md#full-blocks states the rule. It does no I/O.
+// and relays. spec/policy.md#full-blocks states the rule. It does no I/O.
 package room
 
 import (

@@ -1,4 +1,4 @@
-// Package subsidy bounds the ether that operators lose on carriers and relay steps. docs/fees.md#the-subsidy states the rule.
+// Package subsidy bounds the ether that operators lose on carriers and relay steps. spec/policy.md#the-subsidy states the rule.
 // It does no I/O.
 //
 // Tips do not reduce the loss: they go to a vault, whose owner could otherwise drain the relayers for free.

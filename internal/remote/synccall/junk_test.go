@@ -28,7 +28,7 @@ type junk struct {
 	outbids bool
 	// paidTurns is for how many turns in a row they do so otherwise.
 	paidTurns int
-	// stopsBinding says that they keep all new senders out, which docs/fees.md states as a limit.
+	// stopsBinding says that they keep all new senders out, which spec/policy.md states as a limit.
 	stopsBinding bool
 }
 
