@@ -1,5 +1,5 @@
 // Package bench measures the shared sequencer beside stock upstream and an earlier release, in one run on one machine.
-// docs/benchmarks.md describes the scenarios. Each system has fresh chains and an L1 of its own.
+// README.md describes the scenarios. Each system has fresh chains and an L1 of its own.
 package bench
 
 import (

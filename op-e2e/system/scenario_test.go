@@ -3,7 +3,7 @@
 // and op-supernode's verification. Nothing on the path is a mock.
 //
 // A devnet is expensive, so most tests are parts that share one: devnets_test.go, stock_test.go and followers_test.go list them.
-// docs/testing.md says how to write one.
+// op-e2e/README.md says how to write one.
 //
 // The logs of all services are in build/system, by test. How to run one part again:
 //

@@ -310,7 +310,7 @@ func TestTests(t *testing.T) {
 	names := regexp.MustCompile(`\b(?:Test|Benchmark|Fuzz)[A-Z]\w+`)
 	var defined []string
 	for _, f := range tree(t) {
-		if strings.HasSuffix(f, "_test.go") || f == "docs/testing.md" { // that page defines its example
+		if strings.HasSuffix(f, "_test.go") || f == "op-e2e/README.md" { // that page defines its example
 			text, err := os.ReadFile(filepath.Join(root, f))
 			require.NoError(t, err)
 			for _, m := range regexp.MustCompile(`(?m)^func ((?:Test|Benchmark|Fuzz)\w+)\(`).FindAllStringSubmatch(string(text), -1) {

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Measures to build/reports/bench.json, and prints its tables. docs/benchmarks.md explains the environment: QUICK, ROUNDS,
+# Measures to build/reports/bench.json, and prints its tables. op-e2e/bench/README.md explains the environment: QUICK, ROUNDS,
 # ONLY, ROWS, RETH, RETH_BUILD, PREVIOUS and PROFILE.
 set -euo pipefail
 go=${GO:-go}

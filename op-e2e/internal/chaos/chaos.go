@@ -1,5 +1,5 @@
 // Package chaos runs the shared sequencer beside upstream's, injects the faults of a seed into both, and checks what
-// users were told. docs/testing.md describes it.
+// users were told. op-e2e/README.md describes it.
 package chaos
 
 import (

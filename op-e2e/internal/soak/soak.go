@@ -1,5 +1,5 @@
 // Package soak looks for leaks. Ever new visitors use one of two operators, and leave. Both operators' memory also grows
-// with the blocks, until upstream's caches are full, so the other one is the control. docs/testing.md has the bounds.
+// with the blocks, until upstream's caches are full, so the other one is the control. op-e2e/README.md has the bounds.
 package soak
 
 import (

@@ -16,6 +16,7 @@ export const moved = {
   signers: 'keys.html#remote-signers',
   snapshots: 'backup.html#snapshots',
   statuspage: 'operations.html#status-page',
+  testing: '../op-e2e/index.html#system-tests',
   wallets: 'bundles.html#browser-wallets',
 }
 

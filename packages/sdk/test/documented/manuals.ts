@@ -30,9 +30,12 @@ const otherPages = [
   'docs/dev.md', // the same network
   'docs/tools.md', // the same suites
   'docs/testing-forks.md', // forks in that network: ops/scripts/tokens.sh
-  'docs/testing.md', // the harness of the system tests
+  'docs/adopting.md', // stock chains that migrate: ops/scripts/rehearsal.sh
   'docs/fault-proofs.md', // the rehearsal's own L1 and stock chains: the system tests of the migration
 ]
+
+/** Pages of docs/ that only earlier releases have. */
+const formerPages = ['testing.md'] // the harness of the system tests
 
 /** The tutorial of v0.1.2 gives one step in words. */
 function spelledOut(guide: string): string {
@@ -57,7 +60,7 @@ function examplesOf(page: string, text: string): Pick<Example, 'name' | 'languag
 export function findExamples(trees: string): Example[] {
   const found = new Map<string, Example>()
   for (const release of readdirSync(trees).sort().reverse()) {
-    const docs = readdirSync(join(trees, release, 'docs')).filter((name) => name.endsWith('.md'))
+    const docs = readdirSync(join(trees, release, 'docs')).filter((name) => name.endsWith('.md') && !formerPages.includes(name))
     const pages = ['README.md', 'client/README.md', 'packages/sdk/README.md', 'packages/contracts/README.md', ...docs.map((name) => `docs/${name}`)]
     for (const page of pages) {
       const file = join(trees, release, page)
