@@ -97,12 +97,16 @@ func (r *rig) local() bool {
 	return ok
 }
 
-// differs stands for a test of what holds only for our op-geth. The manual's table of differences must have a row of that name.
+// differs stands for a test of what holds only for our op-geth. One of the two tables of differences must have a row of that name.
 func differs(t *testing.T, row string) {
 	t.Helper()
-	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "engines.md"))
-	require.NoError(t, err)
-	require.Contains(t, string(page), "\n| "+row+" |", "docs/engines.md has no row %q", row)
+	var tables []byte
+	for _, name := range []string{"docs/engines.md", "op-geth-patches/README.md"} {
+		page, err := os.ReadFile(filepath.Join("..", "..", name))
+		require.NoError(t, err)
+		tables = append(tables, page...)
+	}
+	require.Contains(t, string(tables), "\n| "+row+" |", "neither docs/engines.md nor op-geth-patches/README.md has a row %q", row)
 }
 
 // stock uses only what every client has.

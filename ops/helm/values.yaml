@@ -1,4 +1,4 @@
-# One release is one node. docs/kubernetes.md has the steps.
+# One release is one node. README.md has the steps.
 
 # operator, or follower.
 role: operator
