@@ -3,22 +3,15 @@ import assert from 'node:assert/strict'
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { createInterface } from 'node:readline'
 import { after, test } from 'node:test'
 import { promisify } from 'node:util'
 import { tokenBridgeAddress } from '@op-shared-sequencer/sdk'
-import { createPublicClient, createWalletClient, http, maxUint256, parseAbi, parseEther, publicActions } from 'viem'
-import { privateKeyToAccount } from 'viem/accounts'
+import { createPublicClient, erc20Abi, http, parseAbi } from 'viem'
 
-const require = createRequire(import.meta.url)
 const pace = Number(process.env.TEST_PACE ?? 1)
-/** anvil's fifth account, which a devnet also funds. The example's user is the first. */
-const issuer = privateKeyToAccount('0x47e179ec197488593b187f80a00eb0da91f1b9d0b13f8733639f19c30a34926a')
-/** Nobody has its key. */
-const holder = '0x1111111111111111111111111111111111111111'
 
 const dir = mkdtempSync(join(tmpdir(), 'origins-'))
 const stops = []
@@ -73,50 +66,30 @@ async function startAnvil() {
   return `http://${await start('anvil', ['--port=0', '--chain-id=903'], /^Listening on (.+)/)}`
 }
 
-/** Deploys a dollar, and Uniswap's own bytecode with a pool of 10 ether and 20,000 dollars. */
+/** Deploys the manual's market, and returns the variables that it prints. */
 async function withMarket(url) {
-  const client = createWalletClient({ account: issuer, transport: http(url), pollingInterval: 100 }).extend(publicActions)
-  const mined = async (sending) => {
-    const receipt = await client.waitForTransactionReceipt({ hash: await sending, timeout: 0 })
-    assert.equal(receipt.status, 'success')
-    return receipt
-  }
-  const deploy = async ({ abi, bytecode }, ...args) => {
-    const receipt = await mined(client.deployContract({ abi, args, bytecode: bytecode.object ?? `0x${bytecode}` }))
-    return receipt.contractAddress
-  }
-  const write = (address, { abi }, functionName, args, value) => mined(client.writeContract({ address, abi, functionName, args, value }))
-
-  const Dollar = require('./out/Dollar.sol/Dollar.json')
-  const Router = require('@uniswap/v2-periphery/build/UniswapV2Router02.json')
-  const usdc = await deploy(require('./out/Dollar.sol/DollarProxy.json'), await deploy(Dollar))
-  const weth = await deploy(require('@uniswap/v2-periphery/build/WETH9.json'))
-  const factory = await deploy(require('@uniswap/v2-core/build/UniswapV2Factory.json'), issuer.address)
-  const uniswap = await deploy(Router, factory, weth)
-  await write(usdc, Dollar, 'mint', [holder, 5_000_000_000n])
-  await write(usdc, Dollar, 'mint', [issuer.address, 20_000_000_000n])
-  await write(usdc, Dollar, 'approve', [uniswap, maxUint256])
-  const { blockNumber } = await write(uniswap, Router, 'addLiquidityETH', [usdc, 20_000_000_000n, 0n, 0n, holder, maxUint256], parseEther('10'))
-  const dollarsOf = (account) => client.readContract({ address: usdc, abi: Dollar.abi, functionName: 'balanceOf', args: [account] })
-  return { client, usdc, uniswap, dollarsOf, fork: `${url}@${blockNumber}` }
+  const { stdout } = await promisify(execFile)(process.execPath, ['market.mjs', url])
+  const [command, ...assignments] = stdout.trim().split(' ')
+  assert.equal(command, 'export')
+  const variables = Object.fromEntries(assignments.map((assignment) => assignment.split('=')))
+  return { client: createPublicClient({ transport: http(url) }), variables }
 }
 
 async function runExample(app, market) {
   const { NODE_TEST_CONTEXT, ...inherited } = process.env // with that, a test file reports to this runner only
   const env = {
     ...inherited,
-    APP_ORIGIN: app.fork,
-    MARKET_ORIGIN: market.fork,
-    USDC: market.usdc,
-    HOLDER: holder,
-    UNISWAP: market.uniswap,
+    ...market.variables,
+    APP_ORIGIN: app.variables.MARKET_ORIGIN,
     SHAREDSEQ_DEV: resolve('../../bin/sharedseq-dev'),
     XDG_CACHE_HOME: join(dir, 'cache'),
   }
   const running = promisify(execFile)(process.execPath, ['--test', '--test-reporter=tap', 'swap.test.mjs'], { env })
   const { stdout } = await running.catch((error) => assert.fail(`${error.message}\n${error.stdout}`))
   assert.match(stdout, /^# pass 2$/m)
-  assert.equal(await market.dollarsOf(holder), 5_000_000_000n, 'the fork has changed its origin')
+  const { USDC, HOLDER } = market.variables
+  const held = await market.client.readContract({ address: USDC, abi: erc20Abi, functionName: 'balanceOf', args: [HOLDER] })
+  assert.equal(held, 5_000_000_000n, 'the fork has changed its origin')
 }
 
 test('the example swaps between forks of a devnet and an anvil', async (t) => {

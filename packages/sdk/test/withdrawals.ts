@@ -2,7 +2,6 @@
 // which is why package.json has that version for tests.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
-import { readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { createPublicClient, http, parseEther } from 'viem'
@@ -11,9 +10,7 @@ import type { Devnet } from './devnet.js'
 import { pace } from './server.js'
 
 export async function withdrawals(devnet: Devnet): Promise<void> {
-  const page = readFileSync(new URL('../../../docs/devnet.md', import.meta.url), 'utf8')
-  const script = fileURLToPath(new URL('withdraw.mjs', import.meta.url))
-  writeFileSync(script, page.match(/\*\*withdraw\.mjs\*\*.*?```js\n(.*?)```/s)![1]!)
+  const script = fileURLToPath(new URL('../examples/withdraw.mjs', import.meta.url))
   const users = Object.keys(devnet.endpoints.chains).map((chain) => ({ chain, key: generatePrivateKey(), to: privateKeyToAddress(generatePrivateKey()) }))
   for (const { key } of users) await devnet.fund(privateKeyToAddress(key), '10')
   const l1 = createPublicClient({ transport: http(devnet.endpoints.l1) })

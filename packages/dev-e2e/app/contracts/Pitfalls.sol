@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 pragma solidity ^0.8.24;
 
-// docs/sync-rules.md quotes the regions of this file. Each has a function that falls into a pitfall, and one that does not.
+// For each pitfall of docs/sync-rules.md, App has a function that falls into it, and one that does not. The page quotes the regions.
 // They leave out whatever does not bear on that pitfall, such as access control.
 
 import { Sync } from "@op-shared-sequencer/sdk/contracts/v2/Sync.sol";
@@ -127,7 +127,6 @@ contract App is Lock {
     }
     // #endregion
 
-    // #region gas
     function tryBuyUnsafe() external returns (bool ok) {
         (ok,) = address(market).call{ gas: 200_000 }(abi.encodeCall(Market.buy, ()));
     }
@@ -135,7 +134,6 @@ contract App is Lock {
     function tryBuy() external returns (bool ok) {
         (ok,) = Sync.tryCall(address(market), 200_000, abi.encodeCall(Market.buy, ())); // a minimum, not a cap
     }
-    // #endregion
 
     // #region undo
     function orderUnsafe(uint256 limit) external {
@@ -162,7 +160,6 @@ contract App is Lock {
     }
     // #endregion
 
-    // #region vault
     function depositUnsafe(address token, uint256 amount) external {
         require(IERC20(token).transferFrom(msg.sender, address(this), amount));
         shares[token][msg.sender] += amount;
@@ -173,7 +170,6 @@ contract App is Lock {
         require(IERC20(token).transferFrom(msg.sender, address(this), amount));
         shares[token][msg.sender] += amount;
     }
-    // #endregion
 
     // #region reward
     function claimUnsafe() external {
@@ -186,7 +182,6 @@ contract App is Lock {
     }
     // #endregion
 
-    // #region messages
     function forwardUnsafe(address target, bytes calldata message) external {
         MESSENGER.sendMessage(902, target, message);
     }
@@ -195,9 +190,7 @@ contract App is Lock {
         require(target != address(Sync.ROUTER), "not the router");
         MESSENGER.sendMessage(902, target, message);
     }
-    // #endregion
 
-    // #region count
     function appraiseUnsafe(uint256[] calldata assets) external {
         collateral = 0;
         for (uint256 i; i < assets.length; i++) collateral += market.priceOf(assets[i]); // a remote call each
@@ -206,9 +199,7 @@ contract App is Lock {
     function appraise(uint256[] calldata assets) external {
         collateral = market.totalPriceOf(assets); // one remote call: the loop runs on 902
     }
-    // #endregion
 
-    // #region undeployed
     function pauseUnsafe(address marketOn902) external {
         address proxy = Sync.ROUTER.proxyOf(902, marketOn902); // only computes the address
         (bool ok,) = proxy.call(abi.encodeCall(Market.pause, ()));
@@ -218,7 +209,6 @@ contract App is Lock {
     function pause(address marketOn902) external {
         Market(Sync.at(902, marketOn902)).pause(); // deploys the proxy if it is missing
     }
-    // #endregion
 
     // #region lock
     function cashOutUnsafe() external nonReentrant {
@@ -233,7 +223,6 @@ contract App is Lock {
     }
     // #endregion
 
-    // #region deadline
     function buyUnsafe() external {
         market.buy();
     }
@@ -243,7 +232,6 @@ contract App is Lock {
         require(market.price() <= limit, "too expensive");
         market.buy();
     }
-    // #endregion
 }
 
 /// On chain 901. It is the caller that App has to expect.

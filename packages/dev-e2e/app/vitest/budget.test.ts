@@ -83,8 +83,6 @@ async function gasOfDeposit(chain: bigint, market: Address) {
 
 test('what a remote deposit costs', async () => {
   const remoteMarket = markets[0]!
-  // #region cost
   expect(await gasOfDeposit(901n, localMarket.address)).toEqual({ user: 85_000, operator: 0 })
   expect(await gasOfDeposit(902n, remoteMarket)).toEqual({ user: 118_000, operator: 276_000 })
-  // #endregion
 })

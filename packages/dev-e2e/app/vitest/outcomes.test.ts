@@ -42,12 +42,10 @@ test('it reverts', async () => {
 })
 
 test('it reverts after a remote write', async () => {
-  // #region late-revert
   const hash = await shop.write.buy([3n], { gas: 500_000n })
   expect(await statusOf(hash)).toBe('reverted')
   expect(await stock.read.left()).toBe(3n)
   expect((await traceOf(hash)).revertReason).toBe('the last one is for display')
-  // #endregion
 })
 
 test('it aborts', async () => {
@@ -79,15 +77,12 @@ test('it runs alone', async () => {
 })
 
 test('it is refused if it has opted out of running alone', async () => {
-  // #region refused
   await stock.write.breakDown()
   await expect(shop.write.buyOrBackorder([1n], { accessList })).rejects.toThrow('TooLittleGas')
   expect(await shop.read.backorders()).toBe(0n)
-  // #endregion
 })
 
 test('it waits', async () => {
-  // #region wait
   const nonce = await gateway.getTransactionCount(user)
   const hash = await shop.write.buy([1n], { nonce: nonce + 1, gas: 500_000n })
   expect((await gateway.getTransaction({ hash })).blockNumber).toBeNull() // pending
@@ -95,11 +90,9 @@ test('it waits', async () => {
   await wallet.sendTransaction({ to: user.address, nonce }) // fills the gap
   expect(await statusOf(hash)).toBe('success')
   expect(await stock.read.left()).toBe(2n)
-  // #endregion
 })
 
 test('it is dropped', async () => {
-  // #region drop
   const nonce = await gateway.getTransactionCount(user)
   const hash = await shop.write.buyOrBackorder([1n], { accessList, nonce: nonce + 1, gas: 500_000n })
   await stock.write.breakDown() // while it waits
@@ -107,5 +100,4 @@ test('it is dropped', async () => {
 
   await expect(statusOf(hash)).rejects.toThrow(`transaction ${hash} was dropped and cost nothing`)
   expect(await gateway.getTransactionCount(user)).toBe(nonce + 1) // its nonce is free again
-  // #endregion
 })

@@ -1,4 +1,4 @@
-// What docs/tools.md offers in place of supersim's admin methods. It quotes the regions of this file.
+// What packages/dev/README.md offers in place of supersim's admin methods. It quotes the regions of this file.
 import {
   l2ToL2CrossDomainMessengerAbi,
   l2ToL2CrossDomainMessengerAddress,
