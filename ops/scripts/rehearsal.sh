@@ -352,6 +352,8 @@ migrate 901
 choose_chain 902
 step 'A second chain joins:0'
 migrate 901 902
+KEY=$(cast wallet private-key 'test test test test test test test test test test test junk') RPC_901=$(url 9901) RPC_902=$(url 9902)
+step 'A second chain joins:1'
 
 share_contracts
 cross_lagoon
