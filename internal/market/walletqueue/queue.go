@@ -1,6 +1,7 @@
 package walletqueue
 
 import (
+	"cmp"
 	"math/big"
 	"slices"
 	"sync"
@@ -50,7 +51,20 @@ type home struct {
 	// These halve with each turn.
 	used                  time.Duration
 	paidLight, paidOthers time.Duration // the parts of it that their senders answer for
-	flood
+
+	all flood
+	// others is the flood as transactions meet it that are not light. While it lasts, a tip that has passed them would not get one in.
+	others flood
+}
+
+func (h *home) isFull() bool { return h.all.isFull() }
+
+// endTurn takes the chain's transactions that were left out. It returns the going tip, or nil.
+func (h *home) endTurn(now time.Time, leftOut []*Tx) *big.Int {
+	othersAreLeftOut := slices.ContainsFunc(leftOut, func(tx *Tx) bool { return !tx.isLight() })
+	forOthers := h.others.endTurn(now, othersAreLeftOut)
+	forAll := h.all.endTurn(now, len(leftOut) > 0)
+	return cmp.Or(forOthers, forAll)
 }
 
 // owesLightOnes says that light transactions have had less of a full queue's time than the others.
@@ -62,8 +76,9 @@ func (h *home) notePaid(a Attempt) {
 	} else {
 		h.paidOthers += a.Took
 	}
-	if !a.Tx.passes { // else its tip would not get the others in
-		h.notePayment(a.Ended, a.Tx.rank)
+	h.all.notePayment(a.Ended, a.Tx.rank)
+	if !a.Tx.passes {
+		h.others.notePayment(a.Ended, a.Tx.rank)
 	}
 }
 
@@ -96,8 +111,8 @@ func (q *Queue) EndTurn(now time.Time, chains []sequence.ChainID, leftOut []*Tx)
 		h.used /= 2
 		h.paidLight /= 2
 		h.paidOthers /= 2
-		full := slices.ContainsFunc(leftOut, func(tx *Tx) bool { return tx.Home == id })
-		q.going.Store(id, goingTip{h.endTurn(now, full), now})
+		ofChain := slices.DeleteFunc(slices.Clone(leftOut), func(tx *Tx) bool { return tx.Home != id })
+		q.going.Store(id, goingTip{h.endTurn(now, ofChain), now})
 	}
 }
 

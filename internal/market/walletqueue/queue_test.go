@@ -187,6 +187,38 @@ func TestGoingTip(t *testing.T) {
 	require.Zero(t, turn(10))
 }
 
+// A light flood gets its turns ahead of a better bid, after a single dear payment.
+func TestGoingTipBesideTheLightShare(t *testing.T) {
+	for name, c := range map[string]struct {
+		othersWait, want int64 // for so many of the last turns
+	}{
+		"others wait for a moment": {othersWait: 2, want: 6},
+		"others are kept out":      {othersWait: 7, want: 13},
+	} {
+		t.Run(name, func(t *testing.T) {
+			q, now := new(Queue), start
+			pay := func(took time.Duration, txs ...*Tx) *Tx {
+				tx, _ := q.Line(txs, newBook(), false).Next(time.Second)
+				q.Count(Attempt{Tx: tx, Result: Included, Took: took, Ended: now}, nil)
+				return tx
+			}
+			for left := int64(7); left > 0; left-- {
+				now = now.Add(time.Second)
+				leftOut := []*Tx{sent('a', 6)}
+				if left <= c.othersWait {
+					leftOut = append(leftOut, sent('c', 10, heavy))
+				}
+				if left == 2 {
+					pay(time.Second, sent('b', 13, heavy))
+					require.True(t, pay(time.Millisecond, leftOut...).passes)
+				}
+				q.EndTurn(now, []sequence.ChainID{chainA}, leftOut)
+			}
+			require.Equal(t, c.want, q.GoingTip(chainA, now).Int64())
+		})
+	}
+}
+
 func TestPausesDouble(t *testing.T) {
 	tried := func(after func(*Pause, sequence.Slot)) (slots []int) {
 		var p Pause
