@@ -172,6 +172,8 @@ func TestFollowedSetIsMended(t *testing.T) {
 		s.awaitStatus("the end of L1", first.chainURL(id), func(st *eth.SyncStatus) bool { return st.CurrentL1.Number >= l1Head })
 		s.follow(stepReadHistory, first.vars(id).with("HISTORY", stock.chainURL(id)))
 	}
+	// The ledger still has the blocks on top of the wrong one, which the next start must not put back.
+	s.awaitStatus("the replacement to be final", first.chainURL(chainA), func(st *eth.SyncStatus) bool { return st.FinalizedL2 == st.LocalSafeL2 })
 	first.runs("op-node", "")
 	feed()
 

@@ -260,6 +260,15 @@ func (c *Client) SetHead(ctx context.Context, head, safe, finalized common.Hash)
 	return Forkchoice{Engine: c, Update: c.forkchoice, Labeled: c.labeled}.SetHead(ctx, head, safe, finalized)
 }
 
+// Finalized serves the function of that name.
+func (c *Client) Finalized(ctx context.Context) (BlockInfo, error) {
+	final, err := c.labeled(ctx, eth.Finalized)
+	if err != nil && !errors.Is(err, ErrUnavailable) && ctx.Err() == nil {
+		return BlockInfo{}, fmt.Errorf("%w: %w", ErrNotFound, err) // clients report a missing label with errors of their own
+	}
+	return final, err
+}
+
 func (c *Client) labeled(ctx context.Context, label eth.BlockLabel) (BlockInfo, error) {
 	return c.block(ctx, string(label)+" block", "eth_getBlockByNumber", label)
 }

@@ -45,3 +45,16 @@ func (f Forkchoice) past(ctx context.Context, label eth.BlockLabel, hash common.
 	canonical, err := f.Engine.Block(ctx, have.Number)
 	return err == nil && canonical.Hash == have.Hash
 }
+
+type finalityReader interface {
+	Finalized(ctx context.Context) (BlockInfo, error)
+}
+
+// Finalized returns the block that an engine was last told is final. It fails with ErrNotFound if there is none, or
+// if the engine has no method of this name.
+func Finalized(ctx context.Context, e any) (BlockInfo, error) {
+	if reader, ok := e.(finalityReader); ok {
+		return reader.Finalized(ctx)
+	}
+	return BlockInfo{}, ErrNotFound
+}

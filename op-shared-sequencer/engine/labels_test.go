@@ -6,6 +6,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/stretchr/testify/require"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
 )
 
@@ -27,11 +28,16 @@ func TestSetHeadKeepsLaterLabels(t *testing.T) {
 		fork := r.openOn(r.e, r.head(), enginetest.Deposit(1, to(1), 1, nil))
 		three := r.seal(r.open()).ExecutionPayload.BlockHash
 
+		_, err := engine.Finalized(ctx, r.e)
+		require.ErrorIs(t, err, engine.ErrNotFound)
 		require.NoError(t, r.e.SetHead(ctx, three, one, one))
 		require.Equal(t, []common.Hash{one, one}, labels(), "it had none")
 		require.NoError(t, r.e.SetHead(ctx, three, three, two))
 		require.NoError(t, r.e.SetHead(ctx, three, one, one))
 		require.Equal(t, []common.Hash{three, two}, labels())
+		final, err := engine.Finalized(ctx, r.e)
+		require.NoError(t, err)
+		require.Equal(t, two, final.Hash)
 
 		other := r.seal(fork).ExecutionPayload.BlockHash
 		require.NoError(t, r.e.SetHead(ctx, other, two, two))

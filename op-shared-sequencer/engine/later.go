@@ -159,6 +159,11 @@ func (l *Later) Find(ctx context.Context, hashes []common.Hash) ([]Found, error)
 	return connected(l, func(e Engine) ([]Found, error) { return e.Find(ctx, hashes) })
 }
 
+// Finalized serves the function of that name.
+func (l *Later) Finalized(ctx context.Context) (BlockInfo, error) {
+	return connected(l, func(e Engine) (BlockInfo, error) { return Finalized(ctx, e) })
+}
+
 // Storage implements StorageReader.
 func (l *Later) Storage(ctx context.Context, account common.Address, keys []common.Hash) ([]common.Hash, error) {
 	return connected(l, func(e Engine) ([]common.Hash, error) { return Storage(ctx, e, account, keys) })

@@ -40,7 +40,7 @@ const (
 	// Gap: blocks that are not in the log lie between the engine and the log. The engine
 	// was left alone; derivation has to make them.
 	Gap
-	// EngineAhead: the engine is on another branch and further than the log. It was left alone.
+	// EngineAhead: the engine is on another branch, which is further than the log or has a final block. It was left alone.
 	EngineAhead
 )
 
@@ -67,6 +67,7 @@ type RefillResult struct {
 // replaces them again when the op-node starts; the other way round they would be lost.
 // If the engine is further than the log, it has been driven without it (the chain
 // sequenced alone, say), and moving it back would take blocks nobody could refill.
+// Nor is a branch left of which L1 has made a block final: derivation would never get back to it.
 func (l *Ledger) Refill(ctx context.Context, chain sequence.ChainID, eng Importer) (RefillResult, error) {
 	r := refill{ledger: l, chain: chain, engine: eng}
 	if err := r.run(ctx); err != nil {
@@ -95,11 +96,13 @@ func (r *refill) run(ctx context.Context) error {
 		return err
 	}
 	r.Engine = head.ID()
-	if at, err := r.engine.Block(ctx, r.Log.Number); err == nil && at.Hash == r.Log.Hash && at.Number <= head.Number {
+	upToDate, err := r.isCanonical(ctx, r.Log)
+	if err != nil {
+		return err
+	}
+	if upToDate {
 		r.Outcome = UpToDate
 		return nil
-	} else if err != nil && !errors.Is(err, engine.ErrNotFound) {
-		return err
 	}
 	if head.Number > r.Log.Number {
 		r.Outcome = EngineAhead
@@ -116,6 +119,16 @@ func (r *refill) run(ctx context.Context) error {
 		r.Outcome = Gap
 		log.Warn("Derivation must fill a gap between the engine and the ledger", "chain", r.chain,
 			"engine", r.Engine, "ledger", r.Log, "missing", r.Missing)
+		return nil
+	}
+	replaced, err := r.leavesFinalBlock(ctx, base)
+	if err != nil {
+		return fmt.Errorf("the engine's final block: %w", err)
+	}
+	if replaced {
+		r.Outcome = EngineAhead
+		log.Warn("Engine has a final block on another branch than the ledger, leaving it there", "chain", r.chain,
+			"engine", r.Engine, "ledger", r.Log)
 		return nil
 	}
 	log.Info("Refilling engine from the ledger", "chain", r.chain, "engine", r.Engine, "from", base, "to", r.Log, "blocks", len(blocks))
@@ -135,6 +148,43 @@ func (r *refill) run(ctx context.Context) error {
 	r.Outcome = Refilled
 	log.Info("Refilled engine from the ledger", "chain", r.chain, "head", r.Engine, "imported", r.Imported)
 	return nil
+}
+
+// isCanonical says whether a block is the engine's head, or below it in its chain.
+func (r *refill) isCanonical(ctx context.Context, id eth.BlockID) (bool, error) {
+	at, err := r.engine.Block(ctx, id.Number)
+	if errors.Is(err, engine.ErrNotFound) {
+		return false, nil
+	}
+	return err == nil && at.Hash == id.Hash && id.Number <= r.Engine.Number, err
+}
+
+// leavesFinalBlock says whether the branch of a stored block parts from the engine's chain below its final block.
+func (r *refill) leavesFinalBlock(ctx context.Context, base eth.BlockID) (bool, error) {
+	final, err := engine.Finalized(ctx, r.engine)
+	if errors.Is(err, engine.ErrNotFound) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	if inChain, err := r.isCanonical(ctx, final.ID()); err != nil || !inChain { // a label can outlive its block in a crash
+		return false, err
+	}
+	for id := base; id.Number >= final.Number; {
+		if joins, err := r.isCanonical(ctx, id); err != nil || joins {
+			return false, err
+		}
+		stored, err := r.engine.BlockByHash(ctx, id.Hash)
+		if errors.Is(err, engine.ErrNotFound) { // engines delete the branches that finality has ended
+			break
+		}
+		if err != nil {
+			return false, err
+		}
+		id = eth.BlockID{Hash: stored.ParentHash, Number: id.Number - 1}
+	}
+	return true, nil
 }
 
 // findLost walks from the log's head down to the newest block that the engine has, the base. It returns

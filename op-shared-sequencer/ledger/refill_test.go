@@ -26,7 +26,8 @@ type fakeEngine struct {
 	blocks  map[common.Hash]engine.BlockInfo
 	state   map[common.Hash]bool
 	head    common.Hash
-	labels  [2]common.Hash // the last safe and finalized block that SetHead named
+	labels  [2]common.Hash   // the last safe and finalized block that SetHead named
+	final   engine.BlockInfo // as its driver has told it
 	imports []uint64
 	failAt  uint64 // Import of this number fails once
 }
@@ -65,6 +66,24 @@ func (e *fakeEngine) crash(number uint64, n int) {
 }
 
 func (e *fakeEngine) Head(context.Context) (engine.BlockInfo, error) { return e.blocks[e.head], nil }
+
+func (e *fakeEngine) Finalized(context.Context) (engine.BlockInfo, error) {
+	if e.final.Hash == (common.Hash{}) {
+		return e.final, engine.ErrNotFound
+	}
+	return e.final, nil
+}
+
+// replace puts other blocks on a logged one, and finalizes a block of that chain. The old branch stays stored up to kept.
+func (e *fakeEngine) replace(on, kept, head, final uint64) {
+	parent, _ := e.Block(context.Background(), on)
+	e.crash(kept, 0)
+	e.head = parent.Hash
+	for number := on + 1; number <= head; number++ {
+		e.put(sideBlock(number, e.head))
+	}
+	e.final, _ = e.Block(context.Background(), final)
+}
 
 func (e *fakeEngine) Block(_ context.Context, number uint64) (engine.BlockInfo, error) {
 	for h := e.head; ; {
@@ -324,6 +343,22 @@ var refillCases = map[string]refillCase{
 		e.put(sideBlock(20, e.head))
 		e.put(sideBlock(21, e.head))
 	}, EngineAhead, 21, false, 0},
+	"other branch, final": {func(_ *testing.T, _ *Ledger, e *fakeEngine, _ []*Record) {
+		e.replace(14, 14, 16, 15)
+	}, EngineAhead, 16, false, 0},
+	"other branch, final beside the log's stored block": {func(_ *testing.T, _ *Ledger, e *fakeEngine, _ []*Record) {
+		e.replace(14, 15, 15, 15)
+	}, EngineAhead, 15, false, 0},
+	"other branch, final below the log's stored blocks": {func(_ *testing.T, _ *Ledger, e *fakeEngine, _ []*Record) {
+		e.replace(14, 19, 16, 15)
+	}, EngineAhead, 16, false, 0},
+	"other branch, final only where they part": {func(_ *testing.T, _ *Ledger, e *fakeEngine, _ []*Record) {
+		e.replace(14, 18, 16, 14)
+	}, Refilled, 20, true, 0},
+	"a final label that has outlived its block": {func(_ *testing.T, _ *Ledger, e *fakeEngine, _ []*Record) {
+		e.replace(14, 14, 16, 16)
+		e.crash(14, 0)
+	}, Refilled, 20, true, 0},
 	"void blocks are not put back": {func(t *testing.T, l *Ledger, e *fakeEngine, _ []*Record) {
 		e.crash(14, 0)
 		e.put(sideBlock(15, e.head))

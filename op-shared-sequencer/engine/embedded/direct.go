@@ -221,6 +221,10 @@ func (d *direct) SetHead(ctx context.Context, head, safe, finalized common.Hash)
 	return d.Wrap(fmt.Sprintf("set head to %s", head), f.SetHead(ctx, head, safe, finalized))
 }
 
+func (d *direct) Finalized(ctx context.Context) (engine.BlockInfo, error) {
+	return d.labeled(ctx, eth.Finalized)
+}
+
 func (d *direct) labeled(ctx context.Context, label eth.BlockLabel) (engine.BlockInfo, error) {
 	if label == eth.Safe {
 		return d.header(ctx, "safe block", d.eth.BlockChain().CurrentSafeBlock)

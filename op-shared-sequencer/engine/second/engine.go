@@ -197,6 +197,11 @@ func (e *Engine) SetHead(ctx context.Context, head, safe, finalized common.Hash)
 	return e.Engine.SetHead(ctx, head, safe, finalized)
 }
 
+// Finalized is that of the first client.
+func (e *Engine) Finalized(ctx context.Context) (engine.BlockInfo, error) {
+	return engine.Finalized(ctx, e.Engine)
+}
+
 // Storage implements engine.StorageReader.
 func (e *Engine) Storage(ctx context.Context, account common.Address, keys []common.Hash) ([]common.Hash, error) {
 	return engine.Storage(ctx, e.Engine, account, keys)
