@@ -74,8 +74,9 @@ func (e *fakeEngine) Finalized(context.Context) (engine.BlockInfo, error) {
 	return e.final, nil
 }
 
-// replace puts other blocks on a logged one, and finalizes a block of that chain. The old branch stays stored up to kept.
-func (e *fakeEngine) replace(on, kept, head, final uint64) {
+// replace puts other blocks on block 14, and finalizes a block of that chain. The old branch stays stored up to kept.
+func (e *fakeEngine) replace(kept, head, final uint64) {
+	const on uint64 = 14
 	parent, _ := e.Block(context.Background(), on)
 	e.crash(kept, 0)
 	e.head = parent.Hash
@@ -344,19 +345,19 @@ var refillCases = map[string]refillCase{
 		e.put(sideBlock(21, e.head))
 	}, EngineAhead, 21, false, 0},
 	"other branch, final": {func(_ *testing.T, _ *Ledger, e *fakeEngine, _ []*Record) {
-		e.replace(14, 14, 16, 15)
+		e.replace(14, 16, 15)
 	}, EngineAhead, 16, false, 0},
 	"other branch, final beside the log's stored block": {func(_ *testing.T, _ *Ledger, e *fakeEngine, _ []*Record) {
-		e.replace(14, 15, 15, 15)
+		e.replace(15, 15, 15)
 	}, EngineAhead, 15, false, 0},
 	"other branch, final below the log's stored blocks": {func(_ *testing.T, _ *Ledger, e *fakeEngine, _ []*Record) {
-		e.replace(14, 19, 16, 15)
+		e.replace(19, 16, 15)
 	}, EngineAhead, 16, false, 0},
 	"other branch, final only where they part": {func(_ *testing.T, _ *Ledger, e *fakeEngine, _ []*Record) {
-		e.replace(14, 18, 16, 14)
+		e.replace(18, 16, 14)
 	}, Refilled, 20, true, 0},
 	"a final label that has outlived its block": {func(_ *testing.T, _ *Ledger, e *fakeEngine, _ []*Record) {
-		e.replace(14, 14, 16, 16)
+		e.replace(14, 16, 16)
 		e.crash(14, 0)
 	}, Refilled, 20, true, 0},
 	"void blocks are not put back": {func(t *testing.T, l *Ledger, e *fakeEngine, _ []*Record) {
