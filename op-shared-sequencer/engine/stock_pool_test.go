@@ -89,6 +89,9 @@ func (p *poolRig) proxy(t *testing.T, client string) string {
 			}
 		}
 		if p.noLasting.Load() && bytes.HasPrefix(answers[1]["result"], []byte("[")) {
+			if !p.noHashes.Load() { // op-reth drops none between two filters, as op-geth can
+				answers[4]["result"] = answers[1]["result"]
+			}
 			answers[1]["result"] = json.RawMessage("[]")
 		}
 		msg, _ = json.Marshal(answers)
