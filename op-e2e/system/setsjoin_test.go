@@ -173,7 +173,9 @@ func TestFollowedSetIsMended(t *testing.T) {
 		s.follow(stepReadHistory, first.vars(id).with("HISTORY", stock.chainURL(id)))
 	}
 	// The ledger still has the blocks on top of the wrong one, which the next start must not put back.
-	s.awaitStatus("the replacement to be final", first.chainURL(chainA), func(st *eth.SyncStatus) bool { return st.FinalizedL2 == st.LocalSafeL2 })
+	var atStock eth.SyncStatus
+	require.NoError(t, s.call(stock.chainURL(chainA), &atStock, "optimism_syncStatus"))
+	s.awaitStatus("the replacement to be final", first.chainURL(chainA), func(st *eth.SyncStatus) bool { return st.FinalizedL2.Hash == atStock.SafeL2.Hash })
 	first.runs("op-node", "")
 	feed()
 
