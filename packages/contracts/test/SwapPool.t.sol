@@ -2,18 +2,16 @@
 pragma solidity 0.8.25;
 
 import { Test } from "forge-std/Test.sol";
-import { Vm } from "forge-std/Vm.sol";
 import { ERC20 } from "@solady-v0.0.245/tokens/ERC20.sol";
 import { ReentrancyGuard } from "@solady-v0.0.245/utils/ReentrancyGuard.sol";
 import { SafeCastLib } from "@solady-v0.0.245/utils/SafeCastLib.sol";
 import { SafeTransferLib } from "@solady-v0.0.245/utils/SafeTransferLib.sol";
-import { L2ToL2CrossDomainMessenger, MessageDestinationSameChain } from "@optimism/src/L2/L2ToL2CrossDomainMessenger.sol";
 import { SuperchainTokenBridge } from "@optimism/src/L2/SuperchainTokenBridge.sol";
 import { Predeploys } from "@optimism/src/libraries/Predeploys.sol";
-import { ICrossL2Inbox, Identifier } from "interfaces/L2/ICrossL2Inbox.sol";
 
 import { InteropTestToken } from "@shared-sequencer/src/InteropTestToken.sol";
 import { SwapPool } from "@shared-sequencer/src/swap/SwapPool.sol";
+import { Interop } from "./Interop.sol";
 
 /// @notice A pool with two test tokens, and accounts.
 abstract contract PoolTest is Test {
@@ -389,9 +387,8 @@ contract SwapPool_HostileToken_Test is PoolTest {
 }
 
 /// @notice The pools of two chains, with upstream's bridge and messenger. The chains share this EVM's state, so their
-///         pools are two contracts; which chain it is says the chain ID. That a message was really sent is CrossL2Inbox's
-///         to check, which is mocked here and real in op-e2e/system.
-contract SwapPool_CrossChain_Test is PoolTest {
+///         pools are two contracts; which chain it is says the chain ID.
+contract SwapPool_CrossChain_Test is PoolTest, Interop {
     SwapPool internal poolA;
     SwapPool internal poolB;
     address internal quoteToken;
@@ -400,8 +397,7 @@ contract SwapPool_CrossChain_Test is PoolTest {
     function setUp() public override {
         super.setUp();
         vm.etch(Predeploys.SUPERCHAIN_TOKEN_BRIDGE, address(new SuperchainTokenBridge()).code);
-        vm.etch(Predeploys.L2_TO_L2_CROSS_DOMAIN_MESSENGER, address(new L2ToL2CrossDomainMessenger()).code);
-        vm.mockCall(Predeploys.CROSS_L2_INBOX, abi.encodeWithSelector(ICrossL2Inbox.validateMessage.selector), "");
+        installInterop();
         (poolA, poolB) = (pool, new SwapPool(token0, token1));
         approve(maker, poolB);
         approve(trader, poolB);
@@ -410,18 +406,6 @@ contract SwapPool_CrossChain_Test is PoolTest {
         provide(poolB, 2000e18, 1000e18); // and 2 on B
         give(quoteToken, trader, 100e18);
         give(baseToken, trader, 0);
-    }
-
-    /// @notice Executes on a chain what the logs say was sent to it, as a relay step of a bundle does.
-    function relay(uint256 _from, uint256 _to, Vm.Log[] memory _logs) internal returns (uint256 relayed_) {
-        vm.chainId(_to);
-        for (uint256 i = 0; i < _logs.length; i++) {
-            if (_logs[i].emitter != Predeploys.L2_TO_L2_CROSS_DOMAIN_MESSENGER) continue;
-            bytes memory payload = abi.encodePacked(_logs[i].topics, _logs[i].data);
-            Identifier memory id = Identifier(_logs[i].emitter, block.number, i, block.timestamp, _from);
-            L2ToL2CrossDomainMessenger(Predeploys.L2_TO_L2_CROSS_DOMAIN_MESSENGER).relayMessage(id, payload);
-            relayed_++;
-        }
     }
 
     function test_arbitrage_thereAndBack_succeeds() external {
@@ -485,7 +469,7 @@ contract SwapPool_CrossChain_Test is PoolTest {
         vm.startPrank(trader);
         vm.expectRevert(SwapPool.ZeroRecipient.selector);
         poolA.swapAndSend(quoteToken, 100e18, 1, address(0), CHAIN_B, DEADLINE);
-        vm.expectRevert(MessageDestinationSameChain.selector);
+        vm.expectRevert(abi.encodeWithSignature("MessageDestinationSameChain()"));
         poolA.swapAndSend(quoteToken, 100e18, 1, trader, CHAIN_A, DEADLINE);
         assertEq(balance(quoteToken, trader), 100e18);
     }

@@ -2,7 +2,7 @@
 //
 //	GOWORK=off go run ./packages/contracts-bedrock/cmd/build -out build/contracts
 //
-// With -test it runs the forge tests of our contracts instead, and with -doc it writes their reference pages.
+// With -test it then runs the forge tests of our contracts. With -doc it writes their reference pages instead.
 // With -dev it builds only what the network for tests needs.
 //
 // Upstream's sources come from the pinned Go modules, compilers and libraries from the npm lockfile beside this kit.
@@ -59,7 +59,7 @@ func run(ctx context.Context, args []string, stderr io.Writer) error {
 	out := flags.String("out", "build/contracts", "directory of the result, replaced as a whole")
 	work := flags.String("work", "", "directory for npm packages and intermediate files (default <out>.work)")
 	forge := flags.String("forge", "", "forge "+forgeVersion+" to use instead of the npm package's (platforms without one)")
-	test := flags.Bool("test", false, "run the forge tests of our contracts, and leave the result as it is")
+	test := flags.Bool("test", false, "run the forge tests of our contracts, with the result's predeploys")
 	doc := flags.String("doc", "", "write the reference pages of our contracts to this new directory, and leave the result as it is")
 	dev := flags.String("dev", "", "write only what the network for tests needs to this directory, and leave the result as it is")
 	if err := flags.Parse(args); err != nil {
@@ -212,20 +212,6 @@ func (b *builder) writeResult(in *inputs, kept selection, bedrock, own, out stri
 		return err
 	}
 	b.log.step("wrote %d artifacts to %s", len(kept.upstream)+len(kept.own), filepath.Join(out, artifactsDir))
-	return nil
-}
-
-// test compiles our contracts and their forge tests as build does, and runs the tests.
-func (b *builder) test(ctx context.Context, in *inputs) error {
-	npm, err := b.installTools(ctx)
-	if err != nil {
-		return err
-	}
-	summary, err := b.testOwn(ctx, in.tokenBridge, npm)
-	if err != nil {
-		return err
-	}
-	b.log.step("%s", summary)
 	return nil
 }
 

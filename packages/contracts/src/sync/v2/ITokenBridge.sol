@@ -25,6 +25,7 @@ interface ITokenBridge {
 
     /// @notice Moves the caller's tokens by a message of the standard messenger, which anybody can relay.
     ///         They are lost if the destination is outside the dependency set, or lacks the bridge when it is relayed.
+    ///         They are also lost if nobody relays the message before it expires: there is no refund.
     function sendERC20(address _token, address _to, uint256 _amount, uint256 _chainId) external returns (bytes32 message_);
 
     /// @notice Mints what the bridge of another chain has burnt. Only that bridge can call it.
