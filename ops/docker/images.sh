@@ -20,7 +20,7 @@ export GOFLAGS="$GOFLAGS $flags" SOURCE_DATE_EPOCH=$epoch
 
 binaries() {
   local out=$1 optimism=github.com/ethereum-optimism/optimism name
-  local upstream carried
+  local upstream carried stock
   # The command line needs the contracts that it deploys, and their code to find a fee share's address.
   carried=$(GOWORK=off GOOS= "$go" run ./op-e2e/genesis/carry build/contracts build/carried/images)
   [ -n "$carried" ] || { echo "images: no contracts in build/contracts: run make contracts" >&2; exit 1; }
@@ -32,8 +32,10 @@ binaries() {
   # Where op-node runs there is what its operator uses: docker exec … op-shared-sequencer status
   ops/scripts/link.sh "$out/op-node/bin/op-shared-sequencer" "$carried" ./op-shared-sequencer/cmd
   ops/scripts/link.sh "$out/devnet/bin/devnet" ./op-e2e/cmd/devnet
-  "$go" build -ldflags "$theirs" -o "$out/op-batcher/bin/op-batcher" $optimism/op-batcher/cmd
-  "$go" build -ldflags "$theirs" -o "$out/op-proposer/bin/op-proposer" $optimism/op-proposer/cmd
+  stock=$(ops/scripts/stock.sh workspace)
+  for name in op-batcher op-proposer; do
+    GOWORK=$stock "$go" build -ldflags "$theirs" -o "$out/$name/bin/$name" "$optimism/$name/cmd"
+  done
   ops/scripts/link.sh "$out/op-geth/bin/op-geth" github.com/ethereum/go-ethereum/cmd/geth
   ops/scripts/link.sh "$out/healthcheck" ./ops/docker/healthcheck
   GOOS= CGO_ENABLED=0 "$go" run ./ops/docker/roots >"$out/roots.pem"

@@ -19,9 +19,8 @@ for name in "$@"; do
   faulty-leader) build ./op-e2e/cmd/faulty-leader ;;
   op-node) build ./op-node/cmd ;;
   op-shared-sequencer) build ./op-shared-sequencer/cmd ;;
-  op-batcher) build github.com/ethereum-optimism/optimism/op-batcher/cmd ;;
   op-geth) build github.com/ethereum/go-ethereum/cmd/geth ;;
-  stock-op-geth | stock-op-node | stock-op-challenger | stock-cannon | stock-op-proposer | stock-op-dispute-mon | stock-op-supernode)
+  stock-* | op-batcher) # we have no batcher of our own
     ops/scripts/stock.sh "${name#stock-}"
     [ -L "$out/$name" ] || ln -sf "../stock/${name#stock-}" "$out/$name"
     ;;
