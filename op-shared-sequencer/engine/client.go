@@ -18,6 +18,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/jsonrpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -262,15 +263,16 @@ func (c *Client) SetHead(ctx context.Context, head, safe, finalized common.Hash)
 
 // Finalized serves the function of that name.
 func (c *Client) Finalized(ctx context.Context) (BlockInfo, error) {
-	final, err := c.labeled(ctx, eth.Finalized)
-	if err != nil && !errors.Is(err, ErrUnavailable) && ctx.Err() == nil {
-		return BlockInfo{}, fmt.Errorf("%w: %w", ErrNotFound, err) // clients report a missing label with errors of their own
-	}
-	return final, err
+	return c.labeled(ctx, eth.Finalized)
 }
 
+// labeled fails with ErrNotFound only if the client says that it has no such block.
 func (c *Client) labeled(ctx context.Context, label eth.BlockLabel) (BlockInfo, error) {
-	return c.block(ctx, string(label)+" block", "eth_getBlockByNumber", label)
+	block, err := c.block(ctx, string(label)+" block", "eth_getBlockByNumber", label)
+	if jsonrpc.NoSuchBlock(err) {
+		return BlockInfo{}, fmt.Errorf("%w: %w", ErrNotFound, err)
+	}
+	return block, err
 }
 
 func (c *Client) forkchoice(ctx context.Context, head, safe, finalized common.Hash) error {

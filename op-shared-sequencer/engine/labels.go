@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"errors"
 
 	"github.com/ethereum/go-ethereum/common"
 
@@ -22,28 +23,43 @@ func (f Forkchoice) SetHead(ctx context.Context, head, safe, finalized common.Ha
 	if err := f.Update(ctx, head, none, none); err != nil || safe == none && finalized == none {
 		return err
 	}
-	if f.past(ctx, eth.Safe, safe) {
-		safe = none
+	safe, err := f.unlessPast(ctx, eth.Safe, safe)
+	if err != nil {
+		return err
 	}
-	if f.past(ctx, eth.Finalized, finalized) {
-		finalized = none
+	finalized, err = f.unlessPast(ctx, eth.Finalized, finalized)
+	if err != nil {
+		return err
 	}
 	return f.Update(ctx, head, safe, finalized)
 }
 
-// past says whether a label is known to be at a later block of the chain than the given one. Clients report a
-// missing label with errors of their own, so any error counts as that.
-func (f Forkchoice) past(ctx context.Context, label eth.BlockLabel, hash common.Hash) bool {
+// unlessPast returns the hash, or zero if the label is at a later block of the chain already.
+func (f Forkchoice) unlessPast(ctx context.Context, label eth.BlockLabel, hash common.Hash) (common.Hash, error) {
+	if hash == (common.Hash{}) {
+		return hash, nil
+	}
+	past, err := f.past(ctx, label, hash)
+	switch {
+	case past:
+		return common.Hash{}, nil
+	case errors.Is(err, ErrNotFound):
+		return hash, nil
+	}
+	return hash, err
+}
+
+func (f Forkchoice) past(ctx context.Context, label eth.BlockLabel, hash common.Hash) (bool, error) {
 	have, err := f.Labeled(ctx, label)
 	if err != nil {
-		return false
+		return false, err
 	}
 	want, err := f.Engine.BlockByHash(ctx, hash)
 	if err != nil || have.Number <= want.Number {
-		return false
+		return false, err
 	}
 	canonical, err := f.Engine.Block(ctx, have.Number)
-	return err == nil && canonical.Hash == have.Hash
+	return err == nil && canonical.Hash == have.Hash, err
 }
 
 type finalityReader interface {

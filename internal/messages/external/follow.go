@@ -14,6 +14,7 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/jsonrpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor/history"
@@ -96,14 +97,15 @@ func (f *Follower) look(ctx context.Context) {
 	}
 }
 
-var errNoLevel = errors.New("its client has no block at the safety level")
+// ErrNoLevel says that a client has answered, and has no block with a label.
+var ErrNoLevel = errors.New("its client has no block at the safety level")
 
 func reason(err error) string {
 	switch {
 	case errors.Is(err, engine.ErrUnavailable):
 		return "its client does not answer"
-	case errors.Is(err, errNoLevel):
-		return errNoLevel.Error()
+	case errors.Is(err, ErrNoLevel):
+		return ErrNoLevel.Error()
 	}
 	return "its blocks cannot be read, and op-node's log says why"
 }
@@ -137,11 +139,12 @@ func Labeled(ctx context.Context, client Client, label eth.BlockLabel) (eth.Bloc
 		Hash   common.Hash
 		Number hexutil.Uint64
 	}
-	if err := client.Call(ctx, &b, "eth_getBlockByNumber", label, false); err != nil {
-		return eth.BlockID{}, fmt.Errorf("%w: %w", errNoLevel, err)
+	err := client.Call(ctx, &b, "eth_getBlockByNumber", label, false)
+	if err != nil && !jsonrpc.NoSuchBlock(err) {
+		return eth.BlockID{}, fmt.Errorf("reading the %s block: %w", label, err)
 	}
 	if b == nil {
-		return eth.BlockID{}, errNoLevel
+		return eth.BlockID{}, ErrNoLevel
 	}
 	return eth.BlockID{Hash: b.Hash, Number: uint64(b.Number)}, nil
 }
