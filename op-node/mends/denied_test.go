@@ -1,6 +1,7 @@
 package mends
 
 import (
+	"errors"
 	"reflect"
 	"sync"
 	"testing"
@@ -8,6 +9,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/stretchr/testify/require"
 
+	opengine "github.com/ethereum-optimism/optimism/op-node/rollup/engine"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 	"github.com/ethereum-optimism/optimism/op-supernode/supernode/chain_container"
 
@@ -60,4 +62,21 @@ func TestMaxDeniedHeightWaitsForNothing(t *testing.T) {
 	require.NoError(t, err)
 	require.EqualValues(t, 7, height)
 	require.NoError(t, list.Close())
+}
+
+// unreadable is a supernode whose deny list cannot be read.
+type unreadable struct{ verified }
+
+func (unreadable) IsDenied(uint64, common.Hash) (bool, error) { return false, errors.New("damaged") }
+
+// Upstream takes an error for "not denied", and makes the block safe.
+func TestUnreadableDenyListDerivesNothing(t *testing.T) {
+	s := newScene(t, 1)
+	genesis := s.head(t)
+	c, count := s.supervised(t, unreadable{verified{block: genesis.ID(), asked: new(int)}})
+	payload := s.stored(t, genesis, s.transfers(1, 0))
+	c.OnEvent(t.Context(), opengine.PayloadProcessEvent{Envelope: payload, Ref: s.ref(t, payload), DerivedFrom: eth.L1BlockRef{Number: 1}})
+	require.Zero(t, count.payloads)
+	c.OnEvent(t.Context(), opengine.PayloadProcessEvent{Envelope: payload, Ref: s.ref(t, payload)})
+	require.Equal(t, 1, count.payloads, "an unsafe block is checked when it is derived")
 }

@@ -55,13 +55,15 @@ const (
 	Gateway Kind = "gateway"
 	// Certificate: the TLS certificate expires soon, or its renewal cannot be read.
 	Certificate Kind = "certificate"
+	// Verifier: the verifier of messages has found one of its stores damaged, or cannot go on.
+	Verifier Kind = "verifier"
 )
 
 // Kinds are all there are. Each has an alert.
 func Kinds() []Kind {
 	return []Kind{
 		Disk, L1, SecondClient, Behind, Upgrade, External, Registry, Signing, Endpoint, Beacon, Derivation, Relay, Relayer, Origins, Clock, SlowChain, Signer,
-		ChainAhead, Gateway, Certificate,
+		ChainAhead, Gateway, Certificate, Verifier,
 	}
 }
 

@@ -403,6 +403,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: chain {{ $labels.what }} is ahead of the clock, and gets no blocks meanwhile"
           runbook_url: docs/runbook.md#chainahead
+      - alert: VerifierInTrouble
+        expr: op_shared_sequencer_trouble{kind="verifier"} == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: its verifier of messages has a damaged store, or cannot go on ({{ $labels.what }})"
+          runbook_url: docs/runbook.md#verifierintrouble
       - alert: GatewayDown
         expr: op_shared_sequencer_trouble{kind="gateway"} == 1
         for: 1m

@@ -780,6 +780,19 @@ tests:
             exp_annotations:
               summary: 'a:7300: chain 901 is ahead of the clock, and gets no blocks meanwhile'
               runbook_url: docs/runbook.md#chainahead
+  - name: VerifierInTrouble
+    interval: 15s
+    input_series:
+      - {series: 'op_shared_sequencer_trouble{instance="a:7300", job="op-node", kind="verifier", what="index 901"}', values: '_x40 1x60'}
+    alert_rule_test:
+      - {eval_time: 10m30s, alertname: VerifierInTrouble, exp_alerts: []}
+      - eval_time: 13m
+        alertname: VerifierInTrouble
+        exp_alerts:
+          - exp_labels: {severity: "warning", instance: "a:7300", job: "op-node", kind: "verifier", what: "index 901"}
+            exp_annotations:
+              summary: 'a:7300: its verifier of messages has a damaged store, or cannot go on (index 901)'
+              runbook_url: docs/runbook.md#verifierintrouble
   - name: GatewayDown
     interval: 15s
     input_series:

@@ -14,9 +14,9 @@ import (
 	"github.com/ethereum-optimism/optimism/op-core/interop/messages"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 	"github.com/ethereum-optimism/optimism/op-supernode/supernode/activity/interop/raftwallogdb"
+	"github.com/ethereum-optimism/optimism/op-supernode/supernode/checked"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
 // chain is one chain's history.
@@ -31,6 +31,8 @@ type chain struct {
 	readers int
 	// floor is the oldest block that the source has, if it is known to have pruned the one before.
 	floor atomic.Uint64
+	// unreadable is a block that a query could not read, for CheckNext; nil if there is none.
+	unreadable atomic.Pointer[uint64]
 
 	// writing must be held to change the database. It is locked before mu.
 	writing sync.Mutex
@@ -55,7 +57,7 @@ func (c *chain) open() error {
 	if err := os.MkdirAll(c.dir, 0o755); err != nil {
 		return err
 	}
-	db, err := openDB(c.dir, c.cfg.ID)
+	db, err := checked.Open(func() (*raftwallogdb.DB, error) { return raftwallogdb.Open(c.dir, c.cfg.ID.ID()) })
 	if err != nil {
 		return err
 	}
@@ -69,16 +71,6 @@ func (c *chain) open() error {
 	c.newLinks = linkCheck{next: c.head.Number - min(c.head.Number, linksAtStart)}
 	c.allLinks = linkCheck{}
 	return nil
-}
-
-// openDB opens a database. Upstream panics when a file is damaged; openDB returns an error.
-func openDB(dir string, id sequence.ChainID) (db *raftwallogdb.DB, err error) {
-	defer func() {
-		if r := recover(); r != nil {
-			db, err = nil, fmt.Errorf("%w: open %s: %v", interop.ErrDataCorruption, dir, r)
-		}
-	}()
-	return raftwallogdb.Open(dir, id.ID())
 }
 
 // discard renames the database and opens an empty one.
@@ -196,6 +188,7 @@ func (c *chain) contains(head eth.BlockID, q messages.ContainsQuery) error {
 		// timestamp is not that block's.
 		return fmt.Errorf("%w: block %d log %d: %w", executor.ErrNoSuchMessage, q.BlockNum, q.LogIdx, err)
 	default:
+		c.unreadable.Store(new(q.BlockNum))
 		return fmt.Errorf("message history: chain %s: block %d: %w", c.cfg.ID, q.BlockNum, err)
 	}
 }

@@ -1,9 +1,8 @@
 // Package history stores the logs of the chains' agreed blocks on the disk, each chain's in a message
 // log database of upstream. It is the executor's History.
 //
-// The database has a hash for each log, and the block hashes. Sync and CheckNext find damage that breaks the chain of
-// block hashes, and remove the blocks from there on. Damage to a log hash cannot make an invalid message
-// valid, because a message is compared with a checksum over that hash.
+// The database has a hash for each log, the block hashes, and a checksum for each block. A query about a damaged block fails
+// without a verdict. Sync and CheckNext find such blocks, and remove the blocks from there on.
 package history
 
 import (

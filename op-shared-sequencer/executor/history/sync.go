@@ -86,12 +86,16 @@ type linkCheck struct {
 	done bool
 }
 
-// CheckNext checks some more block hashes of each chain, until it has read all once. It removes the blocks from a
-// damaged one on, and Sync adds them again.
+// CheckNext checks some more blocks of each chain, until it has read all once, and first one that a query could not read.
+// It removes the blocks from a damaged one on, and Sync adds them again.
 func (h *History) CheckNext() error {
 	var errs []error
 	for id, c := range h.chains {
-		if _, err := c.checkSomeLinks(&c.allLinks); err != nil {
+		pass := &c.allLinks
+		if block := c.unreadable.Swap(nil); block != nil {
+			pass = &linkCheck{next: *block}
+		}
+		if _, err := c.checkSomeLinks(pass); err != nil {
 			errs = append(errs, fmt.Errorf("message history: chain %s: %w", id, err))
 		}
 	}

@@ -17,6 +17,8 @@ type History interface {
 	SafeDB() (*safedb.SafeDB, error)
 	// AddReplaced records a block that another node's verifier has replaced.
 	AddReplaced(number uint64, original eth.OutputV0) error
+	// DenyListDamaged says whether a use of the list of replaced blocks has found it damaged.
+	DenyListDamaged() bool
 }
 
 var _ History = (*simpleChainContainer)(nil)

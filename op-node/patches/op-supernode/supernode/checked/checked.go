@@ -89,7 +89,8 @@ func Read[T any](read func() (T, error)) (value T, err error) {
 func Open[T any](open func() (T, error)) (T, error) {
 	store, err := Read(open)
 	var system syscall.Errno
-	bySystem := errors.As(err, &system) && !errors.Is(err, fs.ErrNotExist)
+	wrongFiles := errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrExist) // than the store lists
+	bySystem := errors.As(err, &system) && !wrongFiles
 	if err == nil || bySystem || errors.Is(err, ErrDamaged) {
 		return store, err
 	}

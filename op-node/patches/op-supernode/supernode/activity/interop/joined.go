@@ -57,15 +57,20 @@ func (i *Interop) bringLogsTo(chain cc.ChainContainer, ts uint64) (ready bool, _
 	} else if err != nil {
 		return false, err
 	}
-	kept := i.messageExpiryWindow + i.messageExpiryWindow/7 // as prune keeps, for timestamps that are verified again
-	from := max(i.activationTimestamp, ts-min(ts, kept))
-	if genesis, err := chain.BlockNumberToTimestamp(i.ctx, 0); err == nil { // else the rollup began long before interop
-		from = max(from, genesis)
-	}
-	start, err := chain.TimestampToBlockNumber(i.ctx, from)
+	start, err := i.oldestKept(chain, ts)
 	if err != nil {
 		return false, err
 	}
 	i.log.Info("Reading the logs of a chain that has joined; no block becomes cross-safe meanwhile", "chain", chain.ID(), "from", start, "to", end)
 	return true, i.backfillChain(i.ctx, chain.ID(), chain, start, end)
+}
+
+// oldestKept returns the block with which a chain's logs begin, if they end at a timestamp.
+func (i *Interop) oldestKept(chain cc.ChainContainer, ts uint64) (uint64, error) {
+	kept := i.messageExpiryWindow + i.messageExpiryWindow/7 // as prune keeps, for timestamps that are verified again
+	from := max(i.activationTimestamp, ts-min(ts, kept))
+	if genesis, err := chain.BlockNumberToTimestamp(i.ctx, 0); err == nil { // else the rollup began long before interop
+		from = max(from, genesis)
+	}
+	return chain.TimestampToBlockNumber(i.ctx, from)
 }

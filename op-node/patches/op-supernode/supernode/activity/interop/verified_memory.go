@@ -3,6 +3,7 @@ package interop
 import (
 	"errors"
 	"sync"
+	"sync/atomic"
 
 	"github.com/hashicorp/golang-lru/v2/simplelru"
 )
@@ -19,7 +20,8 @@ const remembered = 16
 // verifiedMemory has results and searches until results are taken back. Its zero value is empty. It can be used
 // after the database is closed.
 type verifiedMemory struct {
-	searching sync.Mutex // so that other chains wait for a search instead of repeating it
+	searching sync.Mutex  // so that other chains wait for a search instead of repeating it
+	damaged   atomic.Bool // a read has found the file damaged
 
 	mu       sync.Mutex
 	results  *simplelru.LRU[uint64, VerifiedResult] // by timestamp

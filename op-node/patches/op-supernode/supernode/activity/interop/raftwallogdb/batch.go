@@ -36,6 +36,7 @@ func (d *DB) AppendBlocks(blocks []Block) error {
 			return fmt.Errorf("%w: block %s at %d does not follow %s at %d", interop.ErrConflict, b.ID(), b.Time, last, time)
 		}
 		entries[i] = &raft.Log{Index: indexFor(b.Number), Data: b.entry()}
+		entries[i].Extensions = sumOf(entries[i].Index, entries[i].Data)
 		last, time, linked = b.ID(), b.Time, true
 	}
 	if len(entries) == 0 {
