@@ -63,7 +63,7 @@ func (d *Devnet) compareSet(ctx context.Context, program string, chains []uint64
 	l := d.log.New("verifier", "stock")
 	for _, id := range chains {
 		var client l2Engine
-		client, err = startEmbedded(engineConfig{
+		client, err = d.startStockClient(ctx, engineConfig{
 			Chain: id, Genesis: d.genesis.L2[id], Dir: engineDir(dir, id), JWT: devnetJWT(), Log: l, Small: true,
 			Archive: true, // derivation runs far ahead of the block that is then replaced
 		})
@@ -83,6 +83,14 @@ func (d *Devnet) compareSet(ctx context.Context, program string, chains []uint64
 		return o.wrap(SameSuperRoots(ctx, o.NodeURL()+games.SetRoute(chains[0]), localURL(port), d.genesis.L1.Timestamp+1, upTo))
 	}
 	return errors.Join(each(ctx, d.ops, compare), each(ctx, d.followers, compare))
+}
+
+// startStockClient gives op-supernode op-reth if the devnet has that.
+func (d *Devnet) startStockClient(ctx context.Context, cfg engineConfig) (l2Engine, error) {
+	if d.cfg.Reth != "" {
+		return startClient(ctx, opReth{}, d.cfg.Reth, cfg)
+	}
+	return startEmbedded(cfg)
 }
 
 // SameSuperRoots waits until the last of some timestamps is safe at two URLs. It then compares all that a challenger would read of each.

@@ -146,19 +146,21 @@ func (d *disputes) shareContracts() {
 	require.Contains(d.t, d.refused(stepPrintMigration, vars), "never call it again")
 }
 
-// crossLagoon uses another bundle than the built-in one.
+// crossLagoon uses another bundle than the built-in one. Afterwards no node is given its file.
 func (m *machine) crossLagoon() {
 	m.write("bundle.json", string(bytes.Replace(nuts.LagoonNUTBundleJSON, []byte(`"intent": "`), []byte(`"intent": "Final `), 1)))
 	m.stopAll()
 	at := m.present() + pace.Seconds(6)
 	m.scheduleLagoon(&at)
 	m.startClients(m.chains...)
-	m.startNode(stepLagoon, m.vars(chainA).with("BUNDLE", "bundle.json"))
+	m.more = " --shared-sequencer.lagoon-bundle=bundle.json"
+	m.startNode(stepLagoon, m.vars(chainA))
 	m.feedBatchers()
 	m.safeRoot(m.nodeURL(), at+pace.Seconds(8))
-	require.Contains(m.t, m.refused(stepCheckContracts, m.vars(chainA)), "has other transactions than op-node's bundle")
-	m.more = " --dependency-set=chains/depset.json --shared-sequencer.lagoon-bundle=bundle.json"
+	m.more += " --dependency-set=chains/depset.json"
 	require.Contains(m.t, m.follow(stepCheckContracts, m.vars(chainA)), "has the transactions of op-node's bundle")
+	m.more = " --dependency-set=chains/depset.json"
+	require.Contains(m.t, m.follow(stepCheckContracts, m.vars(chainA)), "has other transactions than op-node's bundle, and op-node keeps them")
 	m.healthy()
 }
 

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
@@ -40,4 +42,12 @@ func TestLagoonBundle(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, txs, 1)
 	require.EqualValues(t, 7+150_000, gas, "with the gas of the transactions that fund ETHLiquidity")
+}
+
+// The built-in bundle is the final one, whose hash is in op-contracts v10.0.0.
+func TestBuiltInLagoonBundle(t *testing.T) {
+	require.Regexp(t, "^fe006b73.*375f$", fmt.Sprintf("%x", sha256.Sum256(nuts.LagoonNUTBundleJSON)))
+	txs, _, err := derive.LagoonActivationUpgradeTransactions(false)
+	require.NoError(t, err)
+	require.Len(t, txs, 29)
 }

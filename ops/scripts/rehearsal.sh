@@ -109,7 +109,7 @@ trap 'exit 130' INT TERM
 
 url() { echo "http://127.0.0.1:$(($1 + OFFSET))"; }
 L1_RPC=$(url 8545) BEACON=$(url 5052) FIRST=$(url 7545) HOST=127.0.0.1 FLAGS=
-DEPSET=$MACHINES/genesis/depset.json BUNDLE=$MACHINES/bundle.json
+DEPSET=$MACHINES/genesis/depset.json
 export GETH_CACHE=32 OP_SHARED_SEQUENCER_TIMEOUT=20s OP_SHARED_SEQUENCER_MAX_LAG=1m
 export OP_NODE_SHARED_SEQUENCER_CONSENSUS_TIMEOUT_PROPOSE=3s # five nodes share this machine
 
@@ -229,9 +229,8 @@ share_contracts() {
 }
 
 cross_lagoon() {
-  say "Schedule Lagoon at the clients. The checkout's bundle, with other names of its steps, stands in for the release's"
+  say "Schedule Lagoon at the clients"
   pause
-  sed 's/"intent": "/&Rehearsed /' "$ROOT/build/upstream/optimism/op-core/nuts/bundles/lagoon_nut_bundle.json" >"$BUNDLE"
   stop batcher-901 batcher-902 first
   stop geth-901 geth-902
   local lagoon=$(($(date +%s) + 20))

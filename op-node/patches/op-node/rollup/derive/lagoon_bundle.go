@@ -11,8 +11,8 @@ import (
 	"github.com/ethereum/go-ethereum/crypto"
 )
 
-// CheckLagoonBundle says whether nuts.LagoonNUTBundleJSON can have this value. Upstream has changed the transactions
-// of Lagoon's first block since this version, and all nodes of a chain need the same.
+// CheckLagoonBundle says whether nuts.LagoonNUTBundleJSON can have this value. All nodes of a chain need the same
+// transactions in Lagoon's first block, and releases of upstream have had different ones.
 func CheckLagoonBundle(text []byte) error {
 	strict := json.NewDecoder(bytes.NewReader(text))
 	strict.DisallowUnknownFields() // what this version ignores may change the block
