@@ -42,7 +42,7 @@ func damageAt(t *testing.T, files string, pattern []byte, offset int) {
 func TestDamagedVerifier(t *testing.T) {
 	stock := systemtest.Program(t, "stock-op-supernode")
 	s := start(t, func(c *devnet.Config) { c.L1Finality = 1000 })
-	o, rng := s.Operator(0), rand.New(rand.NewPCG(uint64(systemtest.Seed(t)), 0))
+	o, rng := s.Operator(0), rand.New(rand.NewPCG(systemtest.Seed(t, 1), 0))
 	node := filepath.Dir(filepath.Dir(o.DenyListDir(chainA)))
 	results := filepath.Join(node, "VerifiedAtTimestamp.db")
 	// goesOn checks that all blocks so far become safe as they are.
