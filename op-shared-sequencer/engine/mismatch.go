@@ -24,7 +24,7 @@ func (t *transport) needs(ctx context.Context) string {
 	if !ok {
 		return "this op-geth needs " + same
 	}
-	// As op-geth-patches/internal/version/sequencer.go makes it. Versions before v0.2.0 have only upstream's.
+	// As op-geth-patches/internal/version/sequencer.go makes it. The first releases have only upstream's.
 	if _, ours, ok := strings.Cut(client.Version, "-sharedseq-"); ok {
 		return fmt.Sprintf("op-geth v%s needs op-node v%s", ours, ours)
 	}

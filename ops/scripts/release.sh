@@ -7,7 +7,8 @@
 #   release.sh programs [version] a directory with its op-node, op-geth and devnet, for benchmarks
 #   release.sh node [version]     the same, with only op-node
 #   release.sh geth [version]     the same, with only op-geth
-#   release.sh deb [version]      its Debian package; needs the result of make contracts
+#   release.sh contracts [version] its build/contracts: its programs cannot deploy those of another version
+#   release.sh deb [version]      its Debian package
 #
 # A version is a name in ops/releases, or any commit. The default is PREVIOUS, else the last release.
 # Exit code 3 means that this clone lacks a released commit.
@@ -40,6 +41,8 @@ if [ ! -d "$tree" ]; then
   [ -d "$tree" ] || mv "$new" "$tree" # unless another stage was quicker
 fi
 
+contracts() { (cd "$tree" && . ops/install/goenv.sh && make -s contracts >&2); }
+
 case ${1:-} in
 tree) echo "$tree" ;;
 devnet)
@@ -54,12 +57,16 @@ programs | node | geth)
   [ "$1" != programs ] || build devnet ./op-e2e/cmd/devnet
   echo "$tree/programs"
   ;;
+contracts)
+  contracts
+  echo "$tree/build/contracts"
+  ;;
 deb)
   if [ ! -s "$tree/build/dist/SHA256SUMS" ]; then
-    cp -rL build/contracts "$tree/build/"
+    contracts
     (cd "$tree" && FORMATS=deb ops/install/dist.sh "$(dpkg --print-architecture)" >&2)
   fi
   ls "$tree"/build/dist/*.deb
   ;;
-*) echo "release.sh: expected commit, tree, devnet, programs, node, geth or deb" >&2 && exit 2 ;;
+*) echo "release.sh: expected commit, tree, devnet, programs, node, geth, contracts or deb" >&2 && exit 2 ;;
 esac
