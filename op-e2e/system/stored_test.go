@@ -200,3 +200,35 @@ func (old *stored) goesOn(t *testing.T) {
 	require.NoError(t, d.Stop(ctx))
 	old.ledger(t)
 }
+
+// TestStoredDevnetPostsBlobs: up to v0.1.6 a devnet's L1 had no Osaka, and op-batcher sends only Osaka's proofs of blobs.
+//
+// Stage: all
+func TestStoredDevnetPostsBlobs(t *testing.T) {
+	cfg := devnet.DefaultConfig(logger(t))
+	cfg.Dir, cfg.Chains, cfg.Blobs, cfg.NoProposer = t.TempDir(), []uint64{chainA}, true, true
+	ctx := systemtest.Context(t)
+	artifacts, err := genesis.FindArtifacts(".")
+	require.NoError(t, err)
+	chains := genesis.DevConfig(artifacts, uint64(time.Now().Unix()), chainA)
+	chains.Lean, chains.CacheDir = true, filepath.Join(systemtest.Root(t), "build", "genesis")
+	g, err := genesis.Build(ctx, chains)
+	require.NoError(t, err)
+	g.L1.Config.OsakaTime, g.L1.Config.BlobScheduleConfig.Osaka = nil, nil
+	require.NoError(t, g.Write(filepath.Join(cfg.Dir, "genesis")))
+
+	d, err := devnet.Start(ctx, cfg)
+	require.NoError(t, err)
+	defer d.Stop(context.WithoutCancel(ctx))
+	require.Nil(t, d.Genesis().L1.Config.OsakaTime)
+	s := &scenario{t: t, ctx: ctx, Devnet: d}
+	s.until("a safe block", func(ctx context.Context) (bool, error) {
+		st, err := d.Operator(0).Rollup(chainA).SyncStatus(ctx)
+		return err == nil && st.LocalSafeL2.Number > 0, err
+	})
+	var blobGas uint64
+	for number := range d.L1().Head().Number.Uint64() + 1 {
+		blobGas += *d.L1().Header(number).BlobGasUsed
+	}
+	require.NotZero(t, blobGas, "its batch was in a blob")
+}
