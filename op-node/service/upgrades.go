@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -74,7 +75,22 @@ func (w *upgradeWatch) compare(ctx context.Context, now time.Time) {
 			}
 		}
 	}
+	for _, client := range w.cfg.Clients() {
+		if !w.checkRelease(ctx, client) {
+			unread = append(unread, "the release of "+client.String())
+		}
+	}
 	w.unread.Store(&unread)
+}
+
+func (w *upgradeWatch) checkRelease(ctx context.Context, client upgrades.Client) (read bool) {
+	ctx, cancel := context.WithTimeout(ctx, upgradesTimeout)
+	defer cancel()
+	risks, err := client.OfRelease(ctx)
+	if answered := err == nil || errors.Is(err, upgrades.ErrNoRelease); answered {
+		w.announce("release of "+client.String(), risks)
+	}
+	return err == nil
 }
 
 // unchecked is for the status, which is public: the reasons, which may name addresses, are left to check-config.
@@ -122,7 +138,7 @@ func grave(risks []upgrades.Risk) string {
 func (w *upgradeWatch) announce(source string, risks []upgrades.Risk) {
 	text := grave(risks)
 	if text != "" && text != w.said[source] {
-		w.log.Warn("This operator would diverge from a chain at a hard fork", "reason", text)
+		w.log.Warn("This operator may diverge from a chain", "reason", text)
 	}
 	w.said[source] = text
 	w.troubles.Foresaw(source, text)

@@ -20,6 +20,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/upgrades"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/trouble"
 )
@@ -58,6 +59,43 @@ func TestUpgradesAreAnnounced(t *testing.T) {
 	require.Equal(t, []string{"in a file"}, after("null"))
 }
 
+// An old op-reth is a trouble in each role, until it is replaced. One that does not answer may still be the old one.
+func TestOldRethIsAnnounced(t *testing.T) {
+	t.Parallel()
+	var answer atomic.Value
+	clients := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		enginetest.Answers{"engine_getClientVersionV1": answer.Load().(string)}.ServeHTTP(w, r)
+	}))
+	defer clients.Close()
+	book := trouble.NewBook(func() time.Time { return time.Unix(1, 0) })
+	engines := map[sequence.ChainID]config.Engine{901: {URL: clients.URL}}
+	w := newUpgradeWatch(&config.Config{
+		Host: &snconfig.CLIConfig{Chains: []uint64{901, 902}},
+		Nodes: map[eth.ChainID]*opnodeconfig.Config{
+			eth.ChainIDFromUInt64(901): {Rollup: rollup.Config{L2ChainID: big.NewInt(901)}},
+			eth.ChainIDFromUInt64(902): {Rollup: rollup.Config{L2ChainID: big.NewInt(902)}, L2: &opnodeconfig.L2EndpointConfig{L2EngineAddr: clients.URL}},
+		},
+		SharedSequencer: config.SharedSequencer{Chains: []sequence.ChainID{901}, Engines: engines, SecondEngines: engines},
+	}, fixedURL(clients.URL), book, log.NewLogger(log.DiscardHandler()))
+	after := func(text string) (texts []string) {
+		answer.Store(text)
+		w.compare(t.Context(), time.Unix(1, 0))
+		for _, found := range book.Now() {
+			texts = append(texts, found.Text())
+		}
+		return texts
+	}
+	reth := func(version string) string { return fmt.Sprintf(`[{"name":"OP-Reth","version":%q}]`, version) }
+	const fault = " is op-reth v2.8.0, which can accept a wrong state root: upgrade it to v2.8.1 or later"
+	old := []string{"chain 901: its client" + fault, "chain 901: its second client" + fault, "chain 902: its client" + fault}
+	require.ElementsMatch(t, old, after(reth("2.8.0")))
+	require.ElementsMatch(t, old, after(`{"code":-32005,"message":"slow down"}`))
+	require.Empty(t, after(reth("0.0.0-dev")))
+	require.Contains(t, w.unchecked()[0], "the release of chain 901's client, the release of chain 901's second client, the release of chain 902's client")
+	require.Empty(t, after(reth("2.12.0")))
+	require.NotContains(t, w.unchecked()[0], "the release")
+}
+
 // Every contract answers zero, so the vaults pay an address on L1 that a distributor with sources calls its share.
 func TestOldFeeShareIsAnnounced(t *testing.T) {
 	t.Parallel()
@@ -66,6 +104,7 @@ func TestOldFeeShareIsAnnounced(t *testing.T) {
 	defer clients.Close()
 	book := trouble.NewBook(time.Now)
 	w := newUpgradeWatch(&config.Config{
+		Host:            &snconfig.CLIConfig{},
 		SharedSequencer: config.SharedSequencer{Chains: []sequence.ChainID{901}, Engines: map[sequence.ChainID]config.Engine{901: {URL: clients.URL}}},
 	}, fixedURL(clients.URL), book, log.NewLogger(log.DiscardHandler()))
 	after := func(text string) []trouble.Trouble {
@@ -84,6 +123,7 @@ func TestGasTokenIsUnknownUntilAClientTellsIt(t *testing.T) {
 	clients := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintf(w, `{"id":1,%s}`, answer.Load()) }))
 	defer clients.Close()
 	w := newUpgradeWatch(&config.Config{
+		Host:            &snconfig.CLIConfig{},
 		SharedSequencer: config.SharedSequencer{Chains: []sequence.ChainID{901}, Engines: map[sequence.ChainID]config.Engine{901: {URL: clients.URL}}},
 	}, fixedURL(clients.URL), trouble.NewBook(time.Now), log.NewLogger(log.DiscardHandler()))
 	after := func(text string) *bool {

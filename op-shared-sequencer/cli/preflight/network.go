@@ -128,6 +128,9 @@ func (c *checker) online(ctx context.Context, cfg *config.Config) {
 			c.lagoon(ctx, n, at, cfg.LagoonBundle)
 		}
 	}
+	for _, client := range cfg.Clients() {
+		c.clientRelease(ctx, cfg, client)
+	}
 	for _, id := range cfg.External() {
 		if at, err := cfg.Client(id); err == nil {
 			c.history(ctx, cfg.Nodes[id.ID()], at, c.lastRead(cfg, id))

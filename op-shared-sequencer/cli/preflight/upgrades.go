@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"slices"
 	"time"
 
 	"github.com/ethereum-optimism/optimism/op-core/interop/depset"
@@ -47,6 +48,18 @@ func (c *checker) clientUpgrades(ctx context.Context, chain *rollup.Config, at u
 	if s := c.schedule(ctx, "the client of chain "+chain.L2ChainID.String(), at); s != nil {
 		c.risks(s.OfClient(chain, time.Now())...)
 	}
+}
+
+func (c *checker) clientRelease(ctx context.Context, cfg *config.Config, client upgrades.Client) {
+	ctx, cancel := context.WithTimeout(ctx, c.opts.Timeout)
+	defer cancel()
+	risks, err := client.OfRelease(ctx)
+	chain := sequence.ChainID(client.Chain.L2ChainID.Uint64())
+	refused := cfg.SharedSequencer.Engines[chain].URL == client.Engine.URL && !slices.Contains(c.answering, chain) // an error says why
+	if err != nil && !refused {
+		c.unchecked("whether %s is too old an op-reth (%s): compare its version with docs/engines.md#versions", client, err)
+	}
+	c.risks(risks...)
 }
 
 func (c *checker) vaults(ctx context.Context, cfg *config.Config, id sequence.ChainID, at upgrades.Endpoint) {

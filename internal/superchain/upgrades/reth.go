@@ -1,0 +1,92 @@
+package upgrades
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/ethereum/go-ethereum/beacon/engine"
+	"golang.org/x/mod/semver"
+
+	"github.com/ethereum-optimism/optimism/op-node/rollup"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/version"
+)
+
+// rethMinimums are the releases of op-reth that a chain needs, ascending. docs/engines.md has the same table.
+//
+// Up to v2.4.0, op-reth reports the version of the reth that it is built on, which is v2.3.0 at most. So Karst's minimum,
+// v2.3.3, cannot be told from its neighbours. It needs no row, as all of them are below the first.
+var rethMinimums = []struct {
+	release string
+	applies func(*rollup.Config) bool
+	lack    string // of earlier releases
+}{
+	{"v2.4.3", always, "lets a batcher mint ether with a forged deposit"},
+	{"v2.8.1", always, "can accept a wrong state root"},
+	{"v2.10.0", hasLagoon, "cannot follow Lagoon"},
+}
+
+func always(*rollup.Config) bool      { return true }
+func hasLagoon(r *rollup.Config) bool { return r.LagoonTime != nil }
+
+// ErrNoRelease is the answer of an op-reth that was built without a release's version.
+var ErrNoRelease = errors.New("its op-reth names no release")
+
+// Client is an execution client of a chain.
+type Client struct {
+	Role   string // such as "second client"
+	Chain  *rollup.Config
+	Engine Endpoint // its Engine API
+}
+
+func (c Client) String() string { return fmt.Sprintf("chain %s's %s", c.Chain.L2ChainID, c.Role) }
+
+// OfRelease finds an op-reth that is too old for its chain. After an error that is unknown. Other programs have no risks.
+func (c Client) OfRelease(ctx context.Context) ([]Risk, error) {
+	var programs []engine.ClientVersionV1
+	us := engine.ClientVersionV1{Code: "OP", Name: "op-node", Version: version.String(), Commit: "0x00000000"}
+	if err := c.Engine.Call(ctx, &programs, "engine_getClientVersionV1", us); err != nil {
+		return nil, err
+	}
+	if len(programs) == 0 {
+		return nil, errors.New("engine_getClientVersionV1: the answer is empty")
+	}
+	var risks []Risk
+	for _, p := range programs { // a multiplexer names each of its clients
+		if !strings.EqualFold(p.Name, "op-reth") {
+			continue
+		}
+		release, ok := rethRelease(p.Version)
+		if !ok {
+			return nil, fmt.Errorf("%w, but %q", ErrNoRelease, p.Version)
+		}
+		risks = append(risks, c.ofReth(release)...)
+	}
+	return risks, nil
+}
+
+func (c Client) ofReth(release string) []Risk {
+	var lacks []string
+	var needed string
+	for _, minimum := range rethMinimums {
+		if minimum.applies(c.Chain) && semver.Compare(release, minimum.release) < 0 {
+			lacks = append(lacks, minimum.lack)
+			needed = minimum.release
+		}
+	}
+	if needed == "" {
+		return nil
+	}
+	return []Risk{Riskf(Certain, c.Chain.L2ChainID, "its %s is op-reth %s, which %s: upgrade it to %s or later",
+		c.Role, release, strings.Join(lacks, ", and "), needed)}
+}
+
+// rethRelease reads what op-reth's build was given as GIT_VERSION. Without that it reports 0.0.0, whatever its sources are.
+func rethRelease(reported string) (release string, ok bool) {
+	release = "v" + strings.TrimPrefix(strings.TrimPrefix(reported, "op-reth/"), "v")
+	release = strings.TrimSuffix(release, semver.Build(release))
+	complete := semver.Canonical(release) == release
+	return release, complete && semver.Major(release) != "v0"
+}
