@@ -101,11 +101,17 @@ var table = map[string]struct {
 	}, servesHost},
 	"clients: chain 1: .* a client of chain 2":         {func(w *world) { w.Named[Kona][1] = keepingProofs(2) }, servesHost},
 	"clients: chain 1: .* lacks debug_executePayload,": {func(w *world) { w.client(Kona)["debug_executePayload"] = errNoMethod }, servesHost},
-	"clients: chain 1: .* no proof of block 100":       {func(w *world) { w.client(Withdrawals)["eth_getProof"] = errPruned }, provesFunds},
-	"clients: chain 1: .*no such method":               {func(w *world) { w.client(Withdrawals)["eth_getProof"] = errNoMethod }, provesFunds},
-	"clients: chain 1: .* is empty":                    {func(w *world) { w.client(Withdrawals)["eth_getProof"] = "{}" }, provesFunds},
-	"clients: chain 1: .* not synced to block 100":     {func(w *world) { w.client(Withdrawals)["eth_blockNumber"] = `"0x63"` }, provesFunds},
-	"not checked: chain 1: .* too young":               {func(w *world) { w.client(Withdrawals)["eth_blockNumber"] = `"0x64"` }, provesFunds},
+	"clients: chain 1: .* no proof of block 100 .no state found": {func(w *world) {
+		w.client(Withdrawals)["eth_getProof"] = &client.Error{Code: -32603, Message: "no state found for block number 100"}
+	}, provesFunds},
+	"clients: chain 1: .* no proof of block 100 .pruned history": {func(w *world) {
+		w.client(Withdrawals)["eth_getProof"] = &client.Error{Code: 4444, Message: "pruned history unavailable: requested 100, earliest available 900"}
+	}, provesFunds},
+	"clients: chain 1: .* no proof of block 100":   {func(w *world) { w.client(Withdrawals)["eth_getProof"] = errPruned }, provesFunds},
+	"clients: chain 1: .*no such method":           {func(w *world) { w.client(Withdrawals)["eth_getProof"] = errNoMethod }, provesFunds},
+	"clients: chain 1: .* is empty":                {func(w *world) { w.client(Withdrawals)["eth_getProof"] = "{}" }, provesFunds},
+	"clients: chain 1: .* not synced to block 100": {func(w *world) { w.client(Withdrawals)["eth_blockNumber"] = `"0x63"` }, provesFunds},
+	"not checked: chain 1: .* too young":           {func(w *world) { w.client(Withdrawals)["eth_blockNumber"] = `"0x64"` }, provesFunds},
 	"clients: chain 1: .* kona-host, .* no proof of block 50": {func(w *world) { // open games began before the anchor
 		w.set(a, "anchorGame()", "address", game)
 		w.set(game, "startingProposal()", "bytes32,uint64", common.Hash{6}, uint64(1100))
