@@ -80,7 +80,14 @@ func (d *Devnet) StartGeth(ctx context.Context, chain uint64, binary, dir string
 
 // StartClient is StartGeth for the execution client that Config.Engines names, which must be a process.
 func (d *Devnet) StartClient(ctx context.Context, chain uint64, dir string) (*Geth, error) {
-	return startClient(ctx, d.cfg.Engines.program(), d.cfg.binary(d.cfg.Engines), d.standaloneEngine(chain, dir))
+	return d.StartFilteredClient(ctx, chain, dir, "")
+}
+
+// StartFilteredClient is StartClient with a pool that asks filter, a URL, about executing messages.
+func (d *Devnet) StartFilteredClient(ctx context.Context, chain uint64, dir, filter string) (*Geth, error) {
+	cfg := d.standaloneEngine(chain, dir)
+	cfg.Ingress = filter
+	return startClient(ctx, d.cfg.Engines.program(), d.cfg.binary(d.cfg.Engines), cfg)
 }
 
 func (d *Devnet) standaloneEngine(chain uint64, dir string) engineConfig {

@@ -101,7 +101,7 @@ func newAdoption(t *testing.T) *adoption {
 	}
 	a.node, a.shared = localURL(a.nodePort), localURL(a.sharedPort)
 	for _, id := range a.Chains() {
-		g, err := a.StartClient(ctx, id, filepath.Join(a.Dir(), "client", strconv.FormatUint(id, 10)))
+		g, err := a.StartFilteredClient(ctx, id, filepath.Join(a.Dir(), "client", strconv.FormatUint(id, 10)), a.shared)
 		require.NoError(t, err)
 		t.Cleanup(g.Kill)
 		a.clients[id] = g

@@ -49,7 +49,7 @@ func (a *adoption) adoptAlone(stopStock func()) (stop func()) {
 		head, err := a.eth[chainA].HeaderByNumber(ctx, nil)
 		return err == nil && head.Time >= block.Time, err
 	})
-	executed := a.include(sender, execute) // the pool has no filter, so it waits there
+	executed := a.include(sender, execute)
 	safe, err := a.dial(replica.HTTP()).HeaderByNumber(a.ctx, big.NewInt(int64(gethrpc.SafeBlockNumber)))
 	require.NoError(a.t, err)
 	require.GreaterOrEqual(a.t, safe.Time, block.Time, "the message is safe")
@@ -69,7 +69,9 @@ func (a *adoption) adoptAlone(stopStock func()) (stop func()) {
 func (a *adoption) include(from devnet.Account, tx devnet.Tx) *types.Receipt {
 	a.t.Helper()
 	signed := a.signed(from, tx)
-	require.NoError(a.t, a.eth[tx.Chain].SendTransaction(a.ctx, signed))
+	a.until("the pool to take the transaction", func(ctx context.Context) (bool, error) { // its filter refuses a message that is not safe yet
+		return true, a.eth[tx.Chain].SendTransaction(ctx, signed)
+	})
 	receipt, err := devnet.AwaitSuccess(a.ctx, a.eth[tx.Chain], signed)
 	require.NoError(a.t, err)
 	return receipt

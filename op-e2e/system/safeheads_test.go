@@ -2,6 +2,7 @@ package system
 
 import (
 	"fmt"
+	"net/http/httptest"
 	"strings"
 	"syscall"
 	"testing"
@@ -20,6 +21,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/network"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
 )
 
 // truth has what a challenger got from the nodes that derived the blocks themselves, by timestamp.
@@ -158,6 +160,10 @@ func TestMigrationAfterLagoon(t *testing.T) {
 			s.follow(step, first.vars(id).with("OLD", at).with("HISTORY", at))
 		}
 	}
+	// The old sequencer's filter is faulty, and lets an invented message in.
+	filter := httptest.NewServer(enginetest.Answers{"interop_checkAccessList": "null", "admin_getFailsafeEnabled": "false"})
+	t.Cleanup(filter.Close)
+	first.filter = filter.URL
 	first.startClients(first.chains...)
 	startSupernode()
 	began := s.present()

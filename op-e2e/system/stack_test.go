@@ -1,6 +1,7 @@
 package system
 
 import (
+	"cmp"
 	"crypto/ecdsa"
 	"fmt"
 	"os"
@@ -48,6 +49,8 @@ type machine struct {
 	more   string   // further flags of it
 	// followed is one of the chains that it does not sequence, or 0.
 	followed uint64
+	// filter is the URL that an op-reth's pool asks about executing messages. Empty: our op-node, as the guide has it.
+	filter string
 }
 
 // newStack starts L1. The chains have contracts of their own and no Lagoon, unless change says otherwise.
@@ -137,7 +140,7 @@ func (m *machine) startClients(chains ...uint64) {
 		}
 		node := reth.Node{
 			Chain: "chains/" + genesis.L2File(id), DataDir: name, Public: reth.Loopback(m.port(name)), Modules: []string{"eth", "net", "web3", "txpool", "miner"},
-			Auth: reth.Loopback(m.port(name, "auth")), JWTFile: "jwt.hex", Proofs: true,
+			Auth: reth.Loopback(m.port(name, "auth")), JWTFile: "jwt.hex", Proofs: true, Filter: cmp.Or(m.filter, m.sharedURL()),
 		}
 		m.start(name, m.reth+" node "+strings.Join(append(node.Flags(), reth.DevFlags()...), " "))
 		m.awaitAnswer(m.clientURL(id), "eth_chainId")

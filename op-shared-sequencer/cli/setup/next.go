@@ -68,6 +68,17 @@ func (r *run) paramFlags() (text string) {
 	return text
 }
 
+// explainFilter names the flags that init gives to its own clients, so that their pools ask op-node about executing messages.
+func (r *run) explainFilter() {
+	for _, c := range r.Chains {
+		if c.Engine != "" {
+			r.note("from Lagoon on, your own client of chain %d must ask this op-node about executing messages, or op-reth refuses them all: "+
+				"give op-reth --rollup.interop-http=%s, or op-geth --rollup.interoprpc=%[2]s --rollup.interopmempoolfiltering",
+				c.ID, installed.Sequencer.URL(r.files[nodeFile].env))
+		}
+	}
+}
+
 // explainStart says what listens where, and gives the commands that start the operator.
 func (r *run) explainStart(w io.Writer) {
 	fmt.Fprintln(w, "\nsharedseq RPC at", installed.Sequencer.URL(r.files[nodeFile].env))
@@ -84,6 +95,7 @@ func (r *run) explainStart(w io.Writer) {
 	if r.Set != nil && !r.hidden() && !r.follows() {
 		r.explainFirewall(w)
 	}
+	r.explainFilter()
 	r.printNotes(w)
 	if r.first != nil {
 		r.explainHandover(w)
