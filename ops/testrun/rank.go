@@ -50,6 +50,7 @@ var subjects = map[string]string{
 	"system/TestMonitoring":        "ops/prometheus ops/grafana op-shared-sequencer/metrics",
 	"system/TestRecommendedLayout": "docs/layout.md op-shared-sequencer/cli",
 	"system/TestRehearsal":         "docs/adopting.md ops/scripts/rehearsal.sh",
+	"system/TestStockIsUpstreams":  "go.mod ops/scripts/stock.sh ops/scripts/programs.sh",
 	"system/TestStockReplicas":     "go.mod ops/scripts/stock.sh op-node/gossipkey",
 	"system/TestMixedVersions": "ops/releases spec internal/consensus internal/wire op-shared-sequencer/ledger " +
 		"op-shared-sequencer/protocol op-shared-sequencer/rotation op-shared-sequencer/sequence",
