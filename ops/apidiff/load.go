@@ -29,6 +29,9 @@ type tree struct {
 	files     map[string][]*ast.File // by import path
 	checked   map[string]*types.Package
 	others    types.Importer // of other modules
+	// released trees may name what today's dependencies have dropped. That gets an invalid type, which equals no other:
+	// so it is a difference wherever the API shows it, and harmless elsewhere.
+	released bool
 }
 
 func output(name string, args ...string) ([]byte, error) {
@@ -50,7 +53,9 @@ func parseCommit(commit string) (*tree, error) {
 	if err != nil {
 		return nil, fmt.Errorf("files of commit %s: %w", commit, err)
 	}
-	return parse(files)
+	t, err := parse(files)
+	t.released = true
+	return t, err
 }
 
 // parse reads the packages that can be imported.
@@ -98,7 +103,7 @@ func link(trees ...*tree) error {
 		}
 	}
 	maps.DeleteFunc(imports, func(name string, _ bool) bool { return strings.HasPrefix(name, module) })
-	listed, err := output("go", slices.AppendSeq([]string{"list", "-export", "-f", "{{.ImportPath}} {{.Export}}"}, maps.Keys(imports))...)
+	listed, err := output("go", slices.AppendSeq([]string{"list", "-e", "-export", "-f", "{{.ImportPath}} {{.Export}}"}, maps.Keys(imports))...)
 	if err != nil {
 		return err
 	}
@@ -130,7 +135,11 @@ func (t *tree) Import(name string) (*types.Package, error) {
 	if strings.Contains(name, "/internal/") { // no program can import it, so it may move
 		known = module + "internal/" + path.Base(name)
 	}
-	p, err := (&types.Config{Importer: t, IgnoreFuncBodies: true}).Check(known, t.positions, t.files[name], nil)
+	goOn := func(error) {} // Check still returns the first
+	p, err := (&types.Config{Importer: t, IgnoreFuncBodies: true, Error: goOn}).Check(known, t.positions, t.files[name], nil)
 	t.checked[name] = p
+	if t.released {
+		return p, nil
+	}
 	return p, err
 }

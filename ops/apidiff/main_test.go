@@ -41,3 +41,18 @@ func TestBreaks(t *testing.T) {
 		"a: Replaced: changed from internal/b.T to internal/b.U", "gone: package removed",
 	}, found)
 }
+
+// A release was built on older dependencies. What they have dropped since counts only where the release's API had it.
+func TestDroppedDependency(t *testing.T) {
+	const outdated = `package a; import ("io"; "io/gone"); var hidden gone.T; func Kept(int) {}; func F(gone.T) {}; func G(io.Gone) {}`
+	old := version(t, map[string]string{"a/a.go": outdated})
+	old.released = true
+	now := version(t, map[string]string{"a/a.go": `package a; func Kept(int) {}; func F(int) {}; func G(int) {}`})
+	broken := version(t, map[string]string{"a/a.go": outdated})
+	require.NoError(t, link(old, now, broken))
+	found, err := breaks(old, now, "")
+	require.NoError(t, err)
+	require.Equal(t, []string{"a: F: changed from func(invalid type) to func(int)", "a: G: changed from func(invalid type) to func(int)"}, found)
+	_, err = breaks(old, broken, "")
+	require.Error(t, err, "today's tree has to compile")
+}
