@@ -30,11 +30,11 @@ func Untested(ctx context.Context, l1 ethereum.ContractCaller, chains []Chain) (
 		config := c.Rollup.L1SystemConfigAddress
 		var opcm common.Address
 		r.optional(func() { opcm = r.address(config, "lastUsedOPCM()") })
-		compare("OptimismPortal", c.Rollup.DepositContractAddress, "5.8.0")
-		compare("SystemConfig", config, "4.0.0")
+		compare("OptimismPortal", c.Rollup.DepositContractAddress, "7.9.1")
+		compare("SystemConfig", config, "4.4.0")
 		compare("DisputeGameFactory", c.Factory, "1.6.1")
-		compare("AnchorStateRegistry", c.Registry, "3.9.0")
-		compare("OPCM", opcm, "8.0.3")
+		compare("AnchorStateRegistry", c.Registry, "5.1.0")
+		compare("OPCM", opcm, "11.0.0")
 	}
 	if r.err != nil {
 		return nil, r.err

@@ -81,8 +81,10 @@ type Checker struct {
 	// Named are the clients that the operator has named, by role and chain.
 	Named map[Role]map[uint64]Client
 	// ShownAtOnce says that the report is not kept for later. Only such a report advises opcm.migrate: the call may be
-	// made a moment after the check, and a second one corrupts the factory.
+	// made a moment after the check, and a second one can corrupt the factory.
 	ShownAtOnce bool
+	// Simulator tries opcm.migrate for such a report.
+	Simulator games.L1
 }
 
 // Report is the result of a check.
@@ -251,12 +253,12 @@ func (c *Checker) wayToShare(ctx context.Context, set []games.Chain, size int) s
 	if !c.ShownAtOnce {
 		return "Run check-config --online, which reads L1 anew, and says whether they can be merged"
 	}
-	plan, err := games.PlanMigration(ctx, c.L1, set)
-	switch {
+	err := games.CheckMigration(ctx, c.Simulator, set)
+	switch _, refused := errors.AsType[games.Refusal](err); {
+	case refused:
+		return fmt.Sprintf("But %s", err)
 	case err != nil:
 		return fmt.Sprintf("It is not known whether they can be merged: %s", err)
-	case plan.Refusal() != nil:
-		return fmt.Sprintf("But %s", plan.Refusal())
 	case len(set) < size:
 		return fmt.Sprintf("Their set has %d chains, which can only be merged all at once: check again at a node that has them all", size)
 	}

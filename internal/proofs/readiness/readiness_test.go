@@ -10,6 +10,13 @@ import (
 
 	"github.com/ethereum/go-ethereum"
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/core/state"
+	"github.com/ethereum/go-ethereum/core/tracing"
+	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/core/vm"
+	"github.com/ethereum/go-ethereum/core/vm/program"
+	"github.com/ethereum/go-ethereum/core/vm/runtime"
 	"github.com/lmittmann/w3"
 	"github.com/stretchr/testify/require"
 
@@ -38,18 +45,19 @@ type world struct {
 	gaps    safedb.Gaps // of the first chain
 	root    common.Hash
 	rootErr error
+	refusal string // the error with which opcm.migrate reverts
+	simErr  error
 }
 
 func newWorld() *world {
 	w := &world{answers: map[string][]byte{}, root: anchor}
-	w.L1, w.Node, w.ShownAtOnce = w, w, true
-	w.set(opcm, "version()", "string", "8.0.3")
+	w.L1, w.Simulator, w.Node, w.ShownAtOnce = w, w, w, true
+	w.set(opcm, "version()", "string", "11.0.0")
 	w.Named = map[Role]map[uint64]Client{Withdrawals: {}, Kona: {}}
 	for id := range uint64(3) {
 		w.Named[Withdrawals][id+1], w.Named[Kona][id+1] = keepingProofs(id+1), keepingProofs(id+1)
 	}
 	w.Supernodes = []Supernode{{Chains: []uint64{1, 2, 3}}}
-	w.set(opcm, "isDevFeatureEnabled(bytes32)", "bool", true)
 	for _, at := range []common.Address{a, b, c} {
 		w.Chains = append(w.Chains, Hosted{Rollup: &rollup.Config{
 			L2ChainID: big.NewInt(int64(at[0])), DepositContractAddress: at, L1SystemConfigAddress: at, BlockTime: 2, Genesis: rollup.Genesis{L2Time: 1000},
@@ -58,7 +66,7 @@ func newWorld() *world {
 		for _, getter := range []string{"proxyAdminOwner()", "superchainConfig()", "lastUsedOPCM()"} {
 			w.set(at, getter, "address", opcm)
 		}
-		w.set(at, "version()", "string", "5.8.0")
+		w.set(at, "version()", "string", "7.9.1")
 		w.set(at, "respectedGameType()", "uint32", uint32(9))
 		w.set(at, "getAnchorRoot()", "bytes32,uint64", anchor, uint64(1200))
 		w.set(at, "anchorGame()", "address", common.Address{})
@@ -96,6 +104,21 @@ func (w *world) CallContract(_ context.Context, call ethereum.CallMsg, _ *big.In
 		return answer, w.l1Err
 	}
 	return w.answers[string(call.To[:])+string(call.Data[:4])], w.l1Err
+}
+
+// Call simulates the owner's call. Package games tests that with the real contracts.
+func (w *world) Call(_ context.Context, result any, _ string, args ...any) error {
+	db, err := state.New(types.EmptyRootHash, state.NewDatabaseForTesting())
+	if err != nil {
+		return err
+	}
+	if w.refusal != "" {
+		db.SetCode(opcm, program.New().Mstore(w3.MustNewFunc(w.refusal, "").Selector[:], 0).Push(4).Op(vm.PUSH0, vm.REVERT).Bytes(), tracing.CodeChangeUnspecified)
+	}
+	for _, owner := range args[2].(map[common.Address]any) {
+		*result.(*hexutil.Bytes), _, err = runtime.Execute(owner.(map[string]any)["code"].(hexutil.Bytes), nil, &runtime.Config{State: db})
+	}
+	return errors.Join(err, w.simErr)
 }
 
 func (w *world) Gaps(_ context.Context, chain uint64) (safedb.Gaps, error) {
@@ -145,12 +168,21 @@ func TestFindings(t *testing.T) {
 		"a later chain":             {func(w *world) { w.inOneSet().use(a, b) }, Contracts, "chains 1, 2 already went through"},
 		"migrated with strangers":   {func(w *world) { w.inOneSet().set(c, "isFeatureEnabled(bytes32)", "bool", true) }, Contracts, "chain 3 already went through"},
 		"only the lockbox differs":  {func(w *world) { w.inOneSet().use(a, b, c); w.set(c, "ethLockbox()", "address", c) }, Contracts, "never call it again"},
-		"two owners":                {func(w *world) { w.inOneSet().set(b, "proxyAdminOwner()", "address", b) }, Contracts, "one ProxyAdmin owner"},
-		"two guardians":             {func(w *world) { w.inOneSet().set(b, "superchainConfig()", "address", b) }, Contracts, "one SuperchainConfig"},
-		"two releases":              {func(w *world) { w.inOneSet().set(b, "version()", "string", "4.0.0") }, Contracts, "one release"},
-		"no interop":                {func(w *world) { w.inOneSet().set(opcm, "isDevFeatureEnabled(bytes32)", "bool", false) }, Contracts, "OPTIMISM_PORTAL_INTEROP"},
-		"another gas token":         {func(w *world) { w.inOneSet().set(b, "isCustomGasToken()", "bool", true) }, Contracts, "ether as gas"},
-		"paused":                    {func(w *world) { w.inOneSet().set(b, "paused()", "bool", true) }, Contracts, "chain 2 is paused"},
+		"an unmet requirement": {func(w *world) {
+			w.inOneSet().set(b, "paused()", "bool", true)
+			w.refusal = "OPContractsManagerMigrator_SystemPaused()"
+		}, Contracts, "a chain is paused (chain 1: false, chain 2: true, chain 3: false)"},
+		"two releases": {func(w *world) {
+			w.inOneSet().set(b, "lastUsedOPCM()", "address", game)
+			w.set(game, "version()", "string", "8.0.3")
+		}, Contracts, "one release of the contracts (chain 2 has OPCM v8.0.3, chain 1 has v11.0.0)"},
+		"two OPCMs of one release": {func(w *world) { // only the older one refuses
+			w.inOneSet().set(b, "lastUsedOPCM()", "address", game)
+			w.set(game, "version()", "string", "11.1.0")
+			w.refusal = "OPContractsManagerMigrator_SystemPaused()"
+		}, Contracts, advice},
+		"no OPCM":       {func(w *world) { w.inOneSet().set(b, "lastUsedOPCM()", "address", common.Address{}) }, Contracts, "chain 2 name no OPCM"},
+		"no simulation": {func(w *world) { w.inOneSet().simErr = errBusy }, Contracts, "It is not known whether they can be merged"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld()

@@ -43,7 +43,7 @@ func (a *app) faultProofsCommand() *cli.Command {
 			},
 			{
 				Name: "migration", Usage: "print the call of opcm.migrate that gives the node's chains one factory and one lockbox",
-				Description: "It sends nothing. It refuses chains that do not meet the call's requirements, or for which it has run before.",
+				Description: "It sends nothing. It prints the call only if L1 has simulated it with success, and never for chains for which it has run before.",
 				Flags:       flagSet(jointSetFlag, prestateFlag, gameBondFlag, proposerFlag, callRPCFlag, proofsL1Flag, timeoutFlag), Action: a.printMigration,
 			},
 		},
@@ -227,11 +227,7 @@ func (a *app) printMigration(c *cli.Context) error {
 		return err
 	}
 	a.warnOfVersions(ctx, h.l1, h.chains)
-	plan, err := games.PlanMigration(ctx, h.l1, h.chains)
-	if err != nil {
-		return err
-	}
-	if err := plan.Refusal(); err != nil {
+	if err := games.CheckMigration(ctx, h.l1, h.chains); err != nil { // nobody should wait for an anchor in vain
 		return err
 	}
 	shared.At = h.status.FinalizedTimestamp
@@ -244,12 +240,12 @@ func (a *app) printMigration(c *cli.Context) error {
 		return fmt.Errorf("the node's finalized super root, at %d, is needed as the anchor: %w: wait until it has finalized blocks of all chains", shared.At, err)
 	}
 	shared.Anchor = common.Hash(anchor.Data.SuperRoot)
-	data, err := shared.Calldata(h.chains)
+	plan, err := games.PlanMigration(ctx, h.l1, h.chains, shared)
 	if err != nil {
 		return err
 	}
 	call := migrationCall{
-		From: plan.Owner, To: plan.OPCM, Operation: "delegatecall", Data: data, Function: games.MigrateSignature(), Chains: h.status.ChainIDs,
+		From: plan.Owner, To: plan.OPCM, Operation: "delegatecall", Data: plan.Data, Function: games.MigrateSignature(), Chains: h.status.ChainIDs,
 		Anchor: shared.Anchor, AnchorTime: shared.At, Respected: uint32(shared.Respected()), Proposer: shared.Proposer, Prestate: shared.Prestate,
 	}
 	if shared.Bond != nil {

@@ -37,6 +37,7 @@ func (c *checker) faultProofs(ctx context.Context, cfg *config.Config) {
 	l1 := upgrades.Endpoint{URL: c.l1URL}
 	proofs := cfg.ProofsChecker(l1, c.layout, storedNode{c, cfg})
 	proofs.ShownAtOnce = true
+	proofs.Simulator = l1
 	report := proofs.Check(checking)
 	if len(c.unread) > 0 { // as with any finding, no factory is vouched for
 		report.Verified = nil
