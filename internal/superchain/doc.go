@@ -4,6 +4,7 @@
 //   - upgrades: comparing forks with it, with clients and with other op-nodes.
 //   - schedule: what happens to stored blocks when the time of a fork changes.
 //   - crossing: the upgrade transactions with which a chain has crossed Lagoon.
+//   - reverts: the errors of the interop predeploys, in words.
 //   - daserver: the settings of op-node and op-batcher for a chain with Alt-DA.
 //   - geth, reth: the settings of op-geth and op-reth, for init, devnets and tests alike.
 package superchain

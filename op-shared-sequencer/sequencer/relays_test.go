@@ -331,6 +331,34 @@ func TestRevertingMessages(t *testing.T) {
 	})
 }
 
+// While their destination's ether is paused, messages cost neither ether nor attempts, and hold up no other. All arrive when it ends.
+func TestMessagesWaitOutAPause(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		const held = 30
+		w.relays = relayAll()
+		w.b().sendOps(enginefake.PauseEther(true))
+		w.start()
+		w.run(3 * time.Second)
+		w.a().sendOps(slices.Repeat([]enginefake.Op{enginefake.SendEther(chainB)}, held)...)
+		w.run(10 * time.Second)
+		tries := w.b().calls("execute")
+		w.a().sendMessages(w.b(), 1)
+		w.run(70 * time.Second)
+		require.Equal(t, 1, w.b().arrived(w.a()), "the one behind them")
+		require.EqualValues(t, 1, tries.Load())
+		require.Contains(t, w.trouble(trouble.Relay), "has paused its destination's ether")
+		require.Equal(t, held, w.seq.Relays()[0].Waiting)
+
+		w.b().sendOps(enginefake.PauseEther(false))
+		w.run(5 * time.Second)
+		require.Equal(t, held+1, w.b().arrived(w.a()))
+		require.Empty(t, w.trouble(trouble.Relay))
+		looked, err := w.b().engine.Look(bg, []engine.Sent{{Sender: addresses[9]}})
+		require.NoError(t, err)
+		require.EqualValues(t, held+1, looked.Transactions[0].Nonce, "the relayer has paid once for each")
+	})
+}
+
 // A source has not noticed the L1 reorg that takes its message back. The destination, which has, must not execute it.
 func TestNoRelayFromAnOrphanedBlock(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {

@@ -72,7 +72,11 @@ func (n *Network) followMessages(s *slot) {
 		dest, _ := relay.Destination(m.Log)
 		executed := n.storage(dest, predeploys.L2toL2CrossDomainMessengerAddr, []common.Hash{relay.ExecutedSlot(m)})
 		delivered := len(executed) > 0 && executed[0] != common.Hash{}
-		return delivered || uint64(s.time-m.Slot) > depset.MessageExpiryTimeSecondsInterop
+		expired := !delivered && uint64(s.time-m.Slot) > depset.MessageExpiryTimeSecondsInterop
+		if expired {
+			n.report.Expired = append(n.report.Expired, m)
+		}
+		return delivered || expired
 	})
 }
 
@@ -83,8 +87,9 @@ func (n *Network) backlog() *backlog.Backlog {
 }
 
 func (n *Network) noteFailures(tried *backlog.Backlog) {
-	_, failed := tried.Due(math.MaxInt64)
-	for _, m := range failed {
+	others, failed := tried.Due(math.MaxInt64)
+	held := slices.DeleteFunc(others, func(m *backlog.Message) bool { return !tried.Held(m) })
+	for _, m := range slices.Concat(failed, held) {
 		n.failures[m.Log.Log]++
 	}
 }

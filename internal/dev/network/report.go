@@ -19,6 +19,8 @@ type Report struct {
 	LeftOut map[common.Hash]*bundlepool.Outcome
 	// Undelivered are the messages of these slots that still wait.
 	Undelivered []relay.Log
+	// Expired are the messages that have waited until no block can execute them.
+	Expired []relay.Log
 
 	first sequence.Slot // 0: none was sealed
 }

@@ -35,9 +35,12 @@ type state struct {
 	accounts map[common.Address]account // those that have changed since genesis
 	sent     uint64                     // L2ToL2 messages
 	executed map[common.Hash]bool       // the messenger's storage; never changed in place
+	paused   bool                       // ETHLiquidity
 }
 
-func (s *state) clone() *state { return &state{s.genesis, maps.Clone(s.accounts), s.sent, s.executed} }
+func (s *state) clone() *state {
+	return &state{s.genesis, maps.Clone(s.accounts), s.sent, s.executed, s.paused}
+}
 
 func (s *state) account(a common.Address) account {
 	acc, ok := s.accounts[a]
@@ -159,6 +162,7 @@ func (b *building) apply(raw []byte) engine.TxResult {
 			b.state.move(from, *tx.To(), tx.Value())
 			b.state.sent = out.sent
 			b.state.executed = out.executed
+			b.state.paused = out.paused
 		}
 	}
 	if out.reverted {
@@ -217,12 +221,13 @@ type outcome struct {
 	logs     []*types.Log
 	sent     uint64
 	executed map[common.Hash]bool
+	paused   bool
 	time     uint64 // of the block
 }
 
 // run executes what a transaction calls: a script, a relay, or nothing.
 func run(tx *types.Transaction, s *state, time uint64) outcome {
-	out := outcome{sent: s.sent, executed: s.executed, time: time}
+	out := outcome{sent: s.sent, executed: s.executed, paused: s.paused, time: time}
 	if tx.To() == nil {
 		return out
 	}
@@ -288,6 +293,9 @@ func (o *outcome) relay(input []byte) error {
 	})
 	if bytes.Equal(payload[4*32:], refused) {
 		return errors.New("the message reverts")
+	}
+	if o.paused && bytes.Equal(payload[4*32:], ether) {
+		return errPaused
 	}
 	if !o.markExecuted(word(4), payload) {
 		return errors.New("the message is relayed already")

@@ -28,9 +28,12 @@ func (o *outcome) markExecuted(source, payload []byte) bool {
 	return true
 }
 
-// storage is zero but for the messenger's.
+// storage is zero but for the messenger's, and for the pause of ETHLiquidity.
 func (s *state) storage(account common.Address, key common.Hash) common.Hash {
 	if account == predeploys.L2toL2CrossDomainMessengerAddr && s.executed[key] {
+		return common.Hash{31: 1}
+	}
+	if account == predeploys.ETHLiquidityAddr && key == (common.Hash{}) && s.paused {
 		return common.Hash{31: 1}
 	}
 	return common.Hash{}

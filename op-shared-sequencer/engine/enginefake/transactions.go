@@ -3,6 +3,7 @@ package enginefake
 import (
 	"cmp"
 	"crypto/ecdsa"
+	"errors"
 	"math/big"
 	"slices"
 	"sync"
@@ -30,6 +31,8 @@ var (
 	sentTopic    = crypto.Keccak256Hash([]byte("SentMessage(uint256,address,uint256,address,bytes)"))
 	relayedTopic = crypto.Keccak256Hash([]byte("RelayedMessage(uint256,uint256,bytes32,bytes32)"))
 	refused      = []byte("refuse")
+	ether        = []byte("ether")
+	errPaused    = errors.New(string(crypto.Keccak256([]byte("ETHLiquidity_Paused()"))[:4]))
 )
 
 // Op is one thing a transaction does.
@@ -53,6 +56,8 @@ const (
 	opExecute
 	opRevert
 	opNotBefore
+	opPause
+	opUnpause
 )
 
 // Log emits a log.
@@ -64,6 +69,17 @@ func Send(dest sequence.ChainID) Op { return Op{Kind: opSend, Dest: uint64(dest)
 // SendRefused sends an L2ToL2 message whose relay reverts.
 func SendRefused(dest sequence.ChainID) Op {
 	return Op{Kind: opSend, Dest: uint64(dest), Data: refused}
+}
+
+// SendEther sends an L2ToL2 message whose relay reverts while its destination's ether is paused.
+func SendEther(dest sequence.ChainID) Op { return Op{Kind: opSend, Dest: uint64(dest), Data: ether} }
+
+// PauseEther begins or ends that pause.
+func PauseEther(paused bool) Op {
+	if paused {
+		return Op{Kind: opPause}
+	}
+	return Op{Kind: opUnpause}
 }
 
 // Execute executes a message. The transaction declares it.
@@ -109,6 +125,8 @@ func (op *Op) run(o *outcome) {
 		o.execute(op.Message.message())
 	case opRevert:
 		o.reverted, o.data = true, op.Data
+	case opPause, opUnpause:
+		o.paused = op.Kind == opPause
 	case opNotBefore:
 		o.reverted = o.time < op.Message.Time
 	}
