@@ -6,6 +6,8 @@ import (
 
 	"github.com/ethereum/go-ethereum/accounts/abi"
 	"github.com/ethereum/go-ethereum/crypto"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/reverts"
 )
 
 // routerErrors say what the errors of both routers and of SyncIntents mean, with their arguments in order.
@@ -69,5 +71,18 @@ func Explain(data []byte) (string, bool) {
 	if err != nil {
 		return "", false
 	}
-	return fmt.Sprintf("%s: %.300s", name, fmt.Sprintf(routerErrors[signature], values...)), true
+	text, explained := explainWrapped(values)
+	if !explained {
+		text = fmt.Sprintf(routerErrors[signature], values...)
+	}
+	return fmt.Sprintf("%s: %.300s", name, text), true
+}
+
+// explainWrapped gives the reason of a predeploy whose revert a router has wrapped. The router's usual causes are wrong then.
+func explainWrapped(arguments []any) (string, bool) {
+	if len(arguments) != 1 {
+		return "", false
+	}
+	inner, _ := arguments[0].([]byte)
+	return reverts.Explain(inner)
 }

@@ -39,7 +39,7 @@ type Log struct {
 }
 
 // Pending returns the messages in a bundle's logs that were sent to dest and not relayed there yet, in their
-// order. A message that was sent again (resendMessage) counts once, with its first log.
+// order. A message counts once, with its first log: a chain that has crossed Lagoon with an earlier messenger can send it again.
 func Pending(dest sequence.ChainID, logs []Log) []Log {
 	type message struct {
 		source sequence.ChainID

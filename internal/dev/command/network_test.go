@@ -100,7 +100,7 @@ func TestMessagesByHand(t *testing.T) {
 
 	r.a.Do("evm_revert", after)
 	r.a.Do("evm_increaseTime", week+1)
-	require.ErrorContains(t, r.b.Try("eth_sendRawTransaction", hexutil.Bytes(raw)), "invalid message", "it has expired")
+	require.ErrorContains(t, r.b.Try("eth_sendRawTransaction", hexutil.Bytes(raw)), "the message has expired")
 	r.a.Do("evm_revert", before)
 	r.a.Do("evm_mine", sent.Time)
 	require.ErrorContains(t, r.b.Try("eth_sendRawTransaction", hexutil.Bytes(raw)), "invalid message", "it was never sent")

@@ -9,12 +9,14 @@ import (
 	"slices"
 
 	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/ethclient"
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/calltree"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ethrpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/reverts"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -106,6 +108,15 @@ func revertOf(a *synccall.Answer) *ethrpc.CallError {
 	return &ethrpc.CallError{Code: codeReverted, Message: "execution reverted: " + a.Reason, Data: hexutil.Encode(data)}
 }
 
+// explainPredeploy adds a predeploy's reason to a client's revert, of which wallets would show only the selector. The data stays.
+func explainPredeploy(err error) error {
+	data, _ := ethclient.RevertErrorData(err)
+	if reason, ok := reverts.Explain(data); ok {
+		return &ethrpc.CallError{Code: codeReverted, Message: "execution reverted: " + reason, Data: hexutil.Encode(data)}
+	}
+	return err
+}
+
 func (m *eth) Call(ctx context.Context, call, block, state, header param) (any, error) {
 	if err := m.chain.Admit(ctx, ethrpc.CostRead); err != nil {
 		return nil, err
@@ -113,7 +124,7 @@ func (m *eth) Call(ctx context.Context, call, block, state, header param) (any, 
 	q, args := question{call, block, state, header}, argsOf(call)
 	here := inPlace(ctx, m.link.calls, func() local { return m.callLocally(ctx, q, args) })
 	if here.verdict != remote {
-		return here.result, here.err
+		return here.result, explainPredeploy(here.err)
 	}
 	a, err := m.follow(ctx, q, args, synccall.Query{})
 	if err != nil {
@@ -135,7 +146,7 @@ func (s *server) estimate(ctx context.Context, q question) (gas any, a *synccall
 	args := argsOf(q.call)
 	here := inPlace(ctx, s.link.calls, func() local { return s.estimateLocally(ctx, q, args) })
 	if here.verdict != remote {
-		return here.result, nil, here.err
+		return here.result, nil, explainPredeploy(here.err)
 	}
 	a, err = s.follow(ctx, q, args, synccall.Query{EstimateGas: true})
 	if err != nil {

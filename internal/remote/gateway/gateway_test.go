@@ -1,8 +1,11 @@
 package gateway
 
 import (
+	"encoding/json"
 	"errors"
+	"fmt"
 	"maps"
+	"net/http"
 	"reflect"
 	"strings"
 	"testing"
@@ -11,6 +14,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/ethclient"
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
 	"github.com/stretchr/testify/require"
@@ -78,6 +82,21 @@ func TestCalls(t *testing.T) {
 	reason, err := abi.UnpackRevert(data)
 	require.NoError(t, err)
 	require.Equal(t, "no plan", reason)
+}
+
+func TestPausedEtherIsTheReason(t *testing.T) {
+	w := newWorld(t)
+	paused := crypto.Keccak256([]byte("ETHLiquidity_Paused()"))[:4]
+	for _, method := range []string{"eth_call", "eth_estimateGas"} {
+		w.set(method, handled(func(out http.ResponseWriter, id json.RawMessage) {
+			fmt.Fprintf(out, `{"jsonrpc":"2.0","id":%s,"error":{"code":3,"message":"execution reverted","data":"%#x"}}`, id, paused)
+		}))
+		w.set("eth_simulateV1", usesGas("0x1"))
+		err := w.fails(method, object{})
+		require.ErrorContains(t, err, "execution reverted: ETHLiquidity_Paused(): a guardian on L1 has paused", method)
+		data, _ := ethclient.RevertErrorData(err)
+		require.Equal(t, paused, data)
+	}
 }
 
 func TestCallWhoseAccessListTakesTooLong(t *testing.T) {

@@ -117,6 +117,7 @@ var predeployed = sync.OnceValue(func() types.GenesisAlloc {
 	implementation := common.HexToHash("0x360894a13ba1a3210667c828492db98dca3e2076cc3735a920a3ca505d382bbc")
 	proxy := contract("Proxy")().DeployedBytecode.Object
 	alloc := types.GenesisAlloc{
+		predeploys.L2CrossDomainMessengerAddr: {Code: fromL1()},
 		predeploys.DeterministicDeploymentProxyAddr: {Code: common.FromHex(
 			"7f" + "ffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffe0" + "3601600081602082378035828234f58015156039578182fd5b8082525050506014600cf3")},
 	}

@@ -115,6 +115,7 @@ func (y way) testMutations(t *testing.T) {
 				if w.follow(w.renumbered(steps...)) == nil {
 					accepted++
 					require.Equal(t, want, w.everything())
+					w.requireAllRelayed()
 					return true
 				}
 				refused++
@@ -122,6 +123,7 @@ func (y way) testMutations(t *testing.T) {
 				reverts, invalid := w.force(steps)
 				if invalid == nil {
 					require.Contains(t, [][]string{before, want}, w.everything(), reverts)
+					w.requireAllRelayed()
 				}
 				return false
 			}

@@ -11,6 +11,7 @@ import {
   parseAbi,
 } from 'viem'
 import { BundleFormError } from './errors.js'
+import { interopErrors } from './revert.js'
 import type { Message, MessageIdentifier } from './types.js'
 
 /** CrossL2Inbox: validates executing messages. */
@@ -37,9 +38,13 @@ export const l2ToL2CrossDomainMessengerAbi = parseAbi([
   'function relayMessage(Identifier id, bytes sentMessage) payable returns (bytes returnData)',
   'event SentMessage(uint256 indexed destination, address indexed target, uint256 indexed messageNonce, address sender, bytes message)',
   'event RelayedMessage(uint256 indexed source, uint256 indexed messageNonce, bytes32 indexed messageHash, bytes32 returnDataHash)',
+  'function expiredMessages(bytes32 messageHash) view returns (bool)',
+  ...interopErrors,
 ])
 export const superchainETHBridgeAbi = parseAbi([
   'function sendETH(address to, uint256 chainId) payable returns (bytes32 messageHash)',
+  'function refundETH(uint256 destination, uint256 nonce, address to, uint256 amount)',
+  ...interopErrors,
 ])
 
 /** What names a message: its place and the hash of its payload. */

@@ -7,8 +7,11 @@ import {
   messageChecksum,
   messageFromLog,
   relayMessageCall,
+  SyncCallError,
+  superchainETHBridgeAbi,
   validateMessageCall,
 } from '@op-shared-sequencer/sdk'
+import { decodeErrorResult, toFunctionSelector } from 'viem'
 import { testdata } from './testdata.js'
 
 const { messages: vectors, together } = testdata('messages.json')
@@ -38,4 +41,13 @@ test('one access list for several messages', () => {
 test('a log of no block is no message yet', () => {
   const log = { address: crossL2InboxAddress, topics: [], data: '0x', blockNumber: null, logIndex: null } as const
   assert.throws(() => messageFromLog(log, { chainId: 1, timestamp: 1n }), /of no block yet/)
+})
+
+test('paused ether is decoded without an ABI of the app', () => {
+  const returnData = toFunctionSelector('ETHLiquidity_Paused()')
+  const reason = "reverted: ETHLiquidity_Paused(): a guardian on L1 has paused the chain's ether"
+  const error = new SyncCallError({ reason, returnData })
+  assert.equal(error.data?.errorName, 'ETHLiquidity_Paused')
+  assert.ok(error.shortMessage.endsWith(reason))
+  assert.equal(decodeErrorResult({ abi: superchainETHBridgeAbi, data: returnData }).errorName, 'ETHLiquidity_Paused')
 })
