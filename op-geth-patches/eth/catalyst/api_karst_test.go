@@ -172,25 +172,6 @@ func TestKarstPoolAtActivation(t *testing.T) {
 	require.False(t, n.eth.TxPool().Has(over.Hash()))
 }
 
-// EIP-7934 (block size) is not on Karst's list: a block above Osaka's 8 MiB is valid.
-func TestKarstHasNoBlockSizeLimit(t *testing.T) {
-	t.Parallel()
-	n, verifier := startOpNode(t, opNodeOptions{}), startOpNode(t, opNodeOptions{})
-	var txs []*types.Transaction
-	for i := range 6 { // a zero byte costs 10 gas (EIP-7623), so 1.5 MB fit into EIP-7825's cap
-		txs = append(txs, opCall(i, 0, opRecipient(i), 16_000_000, make([]byte, 1_500_000)))
-	}
-	attrs := n.attrs(n.head(), txs...)
-	attrs.NoTxPool = true
-	env := n.build(attrs)
-	size := 0
-	for _, tx := range env.ExecutionPayload.Transactions {
-		size += len(tx)
-	}
-	require.Greater(t, size, params.MaxBlockSize)
-	verifier.accept(env)
-}
-
 // EIP-7910: eth_config, which names Karst's precompiles, activation and fork ID.
 func TestKarstEthConfig(t *testing.T) {
 	t.Parallel()

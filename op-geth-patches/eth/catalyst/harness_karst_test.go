@@ -46,8 +46,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// An OP Stack chain with every fork at genesis, as op-deployer makes it (karstTime
-// and lagoonTime, no osakaTime), and nodes that run it.
+// An OP Stack chain with every fork at genesis, and nodes that run it.
 
 const (
 	opSenders  = 1000

@@ -1,0 +1,97 @@
+// Copyright 2026 The op-shared-sequencer Authors
+// This file is an addition to the go-ethereum library.
+//
+// It is free software: you can redistribute it and/or modify it under the terms
+// of the GNU Lesser General Public License as published by the Free Software
+// Foundation, either version 3 of the License, or (at your option) any later
+// version.
+//
+// It is distributed in the hope that it will be useful, but WITHOUT ANY WARRANTY;
+// without even the implied warranty of MERCHANTABILITY or FITNESS FOR A
+// PARTICULAR PURPOSE. See the GNU Lesser General Public License for more details.
+//
+// You should have received a copy of the GNU Lesser General Public License along
+// with the go-ethereum library. If not, see <http://www.gnu.org/licenses/>.
+
+package catalyst
+
+import (
+	"encoding/json"
+	"fmt"
+	"testing"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+type simulatedBlock struct {
+	BaseFeePerGas *hexutil.Big
+	Transactions  []struct{ From common.Address }
+	Calls         []struct{ Status hexutil.Uint64 }
+}
+
+// simulate asks eth_simulateV1 for full transactions. Blocks are JSON.
+func (n *opNode) simulate(validation bool, blocks string) (out []simulatedBlock, err error) {
+	request := fmt.Sprintf(`{"returnFullTransactions":true,"validation":%t,"blockStateCalls":[%s]}`, validation, blocks)
+	err = n.stack.Attach().Call(&out, "eth_simulateV1", json.RawMessage(request))
+	return out, err
+}
+
+// simulatedCall is a block with one call by the first account, which has further members.
+func simulatedCall(members string) string {
+	return fmt.Sprintf(`{"calls":[{"from":"%s","gas":"0x30000","maxFeePerGas":"0xffff",%s}]}`, opAccounts()[0].addr, members)
+}
+
+var toEcho = fmt.Sprintf(`"to":"%s"`, opEcho)
+
+func TestSimulatedTransactionsHaveSenders(t *testing.T) {
+	t.Parallel()
+	blocks, err := startOpNode(t, opNodeOptions{}).simulate(false, simulatedCall(toEcho))
+	require.NoError(t, err)
+	require.Equal(t, opAccounts()[0].addr, blocks[0].Transactions[0].From)
+}
+
+// With validation, simulated blocks have the base fees that the chain's own then get.
+func TestSimulatedBaseFees(t *testing.T) {
+	t.Parallel()
+	n := startOpNode(t, opNodeOptions{})
+	blocks, err := n.simulate(true, `{},{},`+simulatedCall(toEcho))
+	require.NoError(t, err)
+	require.Len(t, blocks, 3)
+	require.EqualValues(t, 1, blocks[2].Calls[0].Status)
+	for _, simulated := range blocks {
+		attrs := n.attrs(n.head())
+		attrs.NoTxPool = true
+		n.accept(n.build(attrs))
+		require.Equal(t, n.head().BaseFee, simulated.BaseFeePerGas.ToInt())
+	}
+}
+
+// Jovian changes the form in which a header has the parameters of the base fee.
+func TestSimulationAcrossJovian(t *testing.T) {
+	t.Parallel()
+	config, jovian := *opConfig, opGenesis+20
+	config.JovianTime, config.KarstTime, config.LagoonTime = &jovian, nil, nil
+	blocks, err := startOpNode(t, opNodeOptions{config: &config}).simulate(true, `{},{},{}`)
+	require.NoError(t, err)
+	require.EqualValues(t, 990, blocks[2].BaseFeePerGas.ToInt().Uint64(), "1000, less a 250th for each empty block")
+}
+
+func TestSimulationRefusesImpossibleBlocks(t *testing.T) {
+	t.Parallel()
+	n := startOpNode(t, opNodeOptions{})
+	hashes := fmt.Sprintf(`"blobVersionedHashes":["%s"]`, common.Hash{1})
+	for block, reason := range map[string]string{
+		`{"blockOverrides":{"difficulty":"0x1"}}`: "difficulty must be zero",
+		simulatedCall(hashes + "," + toEcho):      "has no blob transactions",
+		simulatedCall(hashes):                     "has no blob transactions",
+		simulatedCall(`"authorizationList":[]`):   `needs "to"`,
+	} {
+		_, err := n.simulate(false, block)
+		assert.ErrorContains(t, err, reason, block)
+	}
+	_, err := n.simulate(false, `{"blockOverrides":{"difficulty":"0x0"}}`)
+	require.NoError(t, err)
+}
