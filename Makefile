@@ -164,7 +164,7 @@ $(STAGES): test-%: bin/testrun
 test-contracts: ## forge tests of our contracts
 test-unit: ## unit tests in full, the concurrent ones also with the race detector
 test-alerts: ## test the alerts with promtool
-test-op-geth: ## our tests of the patched op-geth, those taken from go-ethereum, and upstream's of tries, pathdb and the log index
+test-op-geth: ## our tests of the patched op-geth, and upstream's of every package that we change
 test-sdk: ## tests of the TypeScript SDK, with a real devnet
 test-dev: ## Hardhat and Vitest suites outside of the checkout, on the network for tests from its npm packages
 test-tokens: ## forge tests and invariants of the SDK's wrapper for existing tokens

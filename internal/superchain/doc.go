@@ -1,6 +1,6 @@
 // Package superchain has what we know of the rest of the OP Stack. The code is in the packages below it:
 //
-//   - registry: the Superchain Registry, with corrections.
+//   - registry: the Superchain Registry, and the forks of L1 that op-geth lacks.
 //   - upgrades: comparing forks with it, with clients and with other op-nodes.
 //   - schedule: what happens to stored blocks when the time of a fork changes.
 //   - crossing: the upgrade transactions with which a chain has crossed Lagoon.

@@ -54,7 +54,7 @@ func listed(dir string, id uint64) (*registry.Chain, error) {
 	return chain, nil
 }
 
-// withRegistry gives upstream our registry's chain as files, as its own registry is older. Upstream then applies
+// withRegistry gives upstream our registry's chain as files, as it reads no checkout. Upstream then applies
 // its overrides and checks. chain may be nil.
 func (t *texts) withRegistry(args *snflags.VirtualCLI, id uint64, chain *registry.Chain) (replaced, error) {
 	out := replaced{args, map[string]string{}}

@@ -18,8 +18,12 @@ var excused = regexp.MustCompile(strings.Join([]string{
 	// An overloaded machine gives no evidence of liveness. The rules of safety are judged all the same.
 	`TestChaos\w+/\S+: .*the machine was overloaded`,
 	`TestChaos\w+/all_faults_are_injected: `,
-	// Upstream has switched it off.
-	`go-ethereum/trie TestUpdateVariableKeys:`,
+	// Upstream has switched them off, or they are no tests.
+	`go-ethereum/(trie TestUpdateVariableKeys|eth/catalyst TestOnDemandSpam|core/vm TestWriteExpectedValues):`,
+	`optimism/op-node/flags Test(HasEnvVar|EnvVarFormat)/\S+: Skipping flag`,
+	`optimism/op-node/rollup/derive TestBatchStages/\S+: only applicable to span batches`,
+	`optimism/op-batcher/batcher Fuzz\w+/seed#0: Max channel duration`,
+	`optimism/op-deployer/pkg/deployer/artifacts TestLocalBundleHelperProcess:`,
 	// Nothing that can be installed helps.
 	`^the release \S+ is not in this clone`,
 	`: DEVNET_PREVIOUS names no program`, // follows from that

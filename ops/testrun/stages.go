@@ -108,11 +108,21 @@ func extraStages(s suites) []stage {
 		{name: "clients/documented", wide: true, needs: "build/devnet build/programs/others", after: "sdk site gateway clients clients/released", command: "ops/clients/documented.sh"},
 		{name: "unit/race/others", needs: "build/contracts build/race/others", after: "build/programs", watches: files(s.concurrent), command: allBut(withRace(goTest()), s.concurrent, s.sequentialOthers, s.extra)},
 		{name: "op-geth/ours/race", needs: "build/race/others", watches: files(s.racyPatches), command: raceTest + "-run " + names(s.racyPatches) + imports(s.racyPatches)},
-		{name: "op-geth/upstream", after: "build/go", command: goTest() + "-p 1 " + geth + "/trie/... " + geth + "/triedb/pathdb " + geth + "/core/filtermaps"},
-		{name: "op-geth/taken", after: "build/go", command: "tests=$(GOWORK=off go run ./ops/upstream tests) && " + goTest() + "-p 1 $tests"},
+		upstreamStage("op-geth/upstream/core", "op-geth", "grep -E "+gethCore),
+		upstreamStage("op-geth/upstream/others", "op-geth", "grep -vE "+gethCore),
+		upstreamStage("optimism/upstream", "optimism", "cat"),
 		{name: "unit/mends", needs: "build/race/others", command: raceTest + "-run Verified -skip 'Memory$' ./op-node/mends"}, // that one is sequential
 		{name: "compose", wide: true, needs: "build/devnet build/images", command: "ops/scripts/docker.sh --optional ops/docker/smoke.sh"},
 	}...)
+}
+
+// gethCore divides op-geth's packages into two stages of about the same length.
+const gethCore = "'go-ethereum/(core|trie)'"
+
+// upstreamStage runs upstream's own tests of the packages that a patch queue changes, as far as they pass a filter.
+func upstreamStage(name, queue, filter string) stage {
+	list := "GOWORK=off go run ./ops/upstream tests " + queue
+	return stage{name: name, after: "build/go", command: list + " | " + filter + " | xargs -r -L 1 " + goTest() + "-short"}
 }
 
 // allBut runs the packages of the wanted tests, without the others in them. Go skips a name in all packages of a command,

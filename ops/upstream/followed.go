@@ -9,7 +9,6 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -194,25 +193,4 @@ func (o *origin) taken(file string) ([]change, error) {
 		}
 	}
 	return slices.DeleteFunc(all, func(c change) bool { return !slices.Contains(picks, c.name()) }), nil
-}
-
-var testDeclaration = regexp.MustCompile(`^func (Test\w+)\(`)
-
-// takenTests are the tests that come with the listed changes, by the directory of their package.
-func (o *origin) takenTests() (map[string][]string, error) {
-	tests := map[string][]string{}
-	for _, file := range o.listedFiles() {
-		taken, err := o.taken(file)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", file, err)
-		}
-		for _, c := range taken {
-			for _, line := range c.new {
-				if m := testDeclaration.FindStringSubmatch(line); m != nil {
-					tests[path.Dir(file)] = append(tests[path.Dir(file)], m[1])
-				}
-			}
-		}
-	}
-	return tests, nil
 }

@@ -165,13 +165,6 @@ func TestReleaseWithAnotherHashIsRefused(t *testing.T) {
 	require.ErrorContains(t, err, "but op-geth-patches/followed.txt says "+list.base.hash)
 }
 
-func TestTakenTestsAreRun(t *testing.T) {
-	var args strings.Builder
-	require.NoError(t, queueByName("op-geth").showTests(&args, repoRoot))
-	require.Regexp(t, `^-run \^\(\S*\|TestReorgResetWithDirtyAccount\|\S*\)\$ .*/go-ethereum/core/txpool/legacypool `, args.String())
-	require.NotContains(t, args.String(), "TestPendingMinTipBelowBaseFee", "the same file has it, but it is not picked")
-}
-
 func TestLinkedPackages(t *testing.T) {
 	linked, err := queueByName("op-geth").linkedPackages(repoRoot)
 	require.NoError(t, err)

@@ -6,7 +6,7 @@
 //	upstream [-repo DIR] capture NAME PATCH
 //	upstream [-repo DIR] unread RELEASE
 //	upstream [-repo DIR] hunks FILE
-//	upstream [-repo DIR] tests
+//	upstream [-repo DIR] tests NAME
 //
 // It runs outside the workspace (GOWORK=off): the workspace needs its result.
 package main
@@ -27,7 +27,7 @@ const usage = `usage: upstream [-repo DIR] COMMAND
   capture NAME PATCH  write NAME's queue from the edited build/upstream/NAME; new insertions go to PATCH
   unread RELEASE      show go-ethereum's changes up to RELEASE, or latest, that nobody has read, in code that we link and do not follow
   hunks FILE          show go-ethereum's changes to FILE since op-geth's base, with the lines that pick them
-  tests               print the arguments of "go test" for the tests that op-geth takes from go-ethereum
+  tests NAME          print the arguments of "go test" for upstream's tests of each package that NAME's queue changes
 `
 
 var errUsage = errors.New("wrong usage")
@@ -104,8 +104,16 @@ func run(repo string, args []string) error {
 		return q.capture(repo, filepath.Join(build, q.Name), dirs, sums, args[2])
 	case args[0] == "unread" && len(args) == 2:
 		return queueByName("op-geth").showUnread(os.Stdout, repo, args[1])
-	case args[0] == "tests" && len(args) == 1:
-		return queueByName("op-geth").showTests(os.Stdout, repo)
+	case args[0] == "tests" && len(args) == 2:
+		q := queueByName(args[1])
+		if q == nil {
+			return unknownQueue(args[1])
+		}
+		dirs, _, err := locate(repo, say)
+		if err != nil {
+			return err
+		}
+		return q.showTests(os.Stdout, repo, dirs)
 	case args[0] == "hunks" && len(args) == 2:
 		origin, err := queueByName("op-geth").readOrigin(repo)
 		if err != nil {

@@ -25,22 +25,35 @@ type Queue struct {
 	Patches []string
 	// Leave lists the module's directories that no build needs.
 	Leave []string
-	// Generate makes the files that upstream's build makes and the module lacks.
+	// Fixtures are files in those directories that upstream's tests read.
+	Fixtures []string
+	// Affected are packages that the queue leaves alone, but whose tests depend on it, or on op-geth in go-ethereum's place.
+	Affected []string
+	// Generate makes files that the module lacks, or has an old version of.
 	// It returns them by slash-separated path.
 	Generate func(modules map[string]string) (map[string][]byte, error)
 }
 
+const (
+	gethModule     = "github.com/ethereum/go-ethereum"
+	optimismModule = "github.com/ethereum-optimism/optimism"
+)
+
 var queues = []Queue{
 	{
-		Name: "op-geth", Module: "github.com/ethereum/go-ethereum", Dir: "op-geth-patches",
-		Origin:  "github.com/ethereum/go-ethereum",
-		Patches: []string{"karst.patch", "lagoon.patch", "sessions.patch"},
+		Name: "op-geth", Module: gethModule, Dir: "op-geth-patches",
+		Origin:   gethModule,
+		Patches:  []string{"karst.patch", "lagoon.patch", "sessions.patch"},
+		Affected: []string{"trie/bintrie"},
+		Generate: gethRegistry,
 	},
 	{
-		Name: "optimism", Module: "github.com/ethereum-optimism/optimism", Dir: "op-node/patches",
+		Name: "optimism", Module: optimismModule, Dir: "op-node/patches",
 		Patches:  []string{"queue.patch"},
 		Leave:    []string{"docs", "rust", ".github", ".circleci"},
-		Generate: superchainConfigs,
+		Fixtures: []string{"rust/kona/crates/protocol/protocol/testdata/l1_info_vectors.json"},
+		Affected: []string{"op-node/chaincfg", "op-node/superchain", "op-service/eth"},
+		Generate: optimismRegistry,
 	},
 	{
 		Name: "cometbft", Module: "github.com/cometbft/cometbft", Dir: "cometbft-patches",
@@ -98,6 +111,9 @@ func (q *Queue) unpatched(repo string, modules map[string]string, part only) (*T
 	t, err := readTree(modules[q.Module], q.Leave)
 	if err != nil {
 		return nil, err
+	}
+	for _, rel := range q.Fixtures {
+		t.copied[rel] = filepath.Join(modules[q.Module], filepath.FromSlash(rel))
 	}
 	if q.Origin == "" || !part(followedList, "") {
 		return t, nil

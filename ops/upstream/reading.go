@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"io"
-	"maps"
 	"os"
 	"os/exec"
 	"path"
@@ -121,23 +120,4 @@ func (o *origin) showHunks(w io.Writer, file string) error {
 		}
 	}
 	return nil
-}
-
-// showTests prints the arguments of `go test` for the origin's tests that the module has taken.
-func (q *Queue) showTests(w io.Writer, repo string) error {
-	origin, err := q.readOrigin(repo)
-	if err != nil {
-		return err
-	}
-	tests, err := origin.takenTests()
-	if err != nil {
-		return err
-	}
-	var names, packages []string
-	for _, dir := range slices.Sorted(maps.Keys(tests)) {
-		names = append(names, tests[dir]...)
-		packages = append(packages, path.Join(q.Module, dir))
-	}
-	_, err = fmt.Fprintf(w, "-run ^(%s)$ %s\n", strings.Join(names, "|"), strings.Join(packages, " "))
-	return err
 }

@@ -175,20 +175,8 @@ func forkTimes(c *params.ChainConfig) (times []uint64) {
 
 // updateFraction is all that derivation uses of the blob schedule at a time; 0 without blobs.
 func updateFraction(c *params.ChainConfig, at uint64) uint64 {
-	s := c.BlobScheduleConfig
-	if s == nil {
-		return 0
-	}
-	for _, f := range []struct {
-		from  *uint64
-		blobs *params.BlobConfig
-	}{
-		{c.BPO5Time, s.BPO5}, {c.BPO4Time, s.BPO4}, {c.BPO3Time, s.BPO3}, {c.BPO2Time, s.BPO2}, {c.BPO1Time, s.BPO1},
-		{c.OsakaTime, s.Osaka}, {c.PragueTime, s.Prague}, {c.CancunTime, s.Cancun},
-	} {
-		if f.from != nil && *f.from <= at && f.blobs != nil {
-			return f.blobs.UpdateFraction
-		}
+	if blobs := c.BlobConfig(c.LatestFork(at)); blobs != nil {
+		return blobs.UpdateFraction
 	}
 	return 0
 }

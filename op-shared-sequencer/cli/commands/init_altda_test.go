@@ -13,7 +13,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/envfile"
 )
 
-// Redstone has Keccak commitments.
+// Cyber has Keccak commitments.
 func TestInitAltDA(t *testing.T) {
 	dir, from := t.TempDir(), t.TempDir()
 	settings := func(name string) map[string]string {
@@ -24,38 +24,38 @@ func TestInitAltDA(t *testing.T) {
 	again := func(args ...string) result {
 		return run(t, append([]string{"init", "--dir", dir, "--force"}, args...)...)
 	}
-	const noServer = "warning: chain 690: it uses Alt-DA and has no DA server"
-	said := again("--chains=690,1750", "--l1=http://127.0.0.1:1", "--l1-beacon=http://127.0.0.1:2", "--l1-block-time=12", "--from", from).ok(t)
+	const noServer = "warning: chain 7560: it uses Alt-DA and has no DA server"
+	said := again("--chains=7560,1750", "--l1=http://127.0.0.1:1", "--l1-beacon=http://127.0.0.1:2", "--l1-block-time=12", "--from", from).ok(t)
 	require.Contains(t, said, noServer)
 
 	for given, cause := range map[string]string{
-		"http://da:3100":                  "expected <chain>=<HTTP URL>",
-		"690=da:3100":                     "expected <chain>=<HTTP URL>",
-		"10=http://da":                    "expected one of the chains 690,1750",
-		"1750=http://da":                  "chain 1750: its rollup config has no alt_da section",
-		"690=http://one,690=http://other": "named twice",
+		"http://da:3100":                    "expected <chain>=<HTTP URL>",
+		"7560=da:3100":                      "expected <chain>=<HTTP URL>",
+		"10=http://da":                      "expected one of the chains 7560,1750",
+		"1750=http://da":                    "chain 1750: its rollup config has no alt_da section",
+		"7560=http://one,7560=http://other": "named twice",
 	} {
 		again("--da-server", given).fails(t, ExitFailed, cause)
 	}
 
-	again("--da-server", "690=http://old:3100").ok(t)
-	again("--da-server", " 690=http://da:3100/").ok(t)
+	again("--da-server", "7560=http://old:3100").ok(t)
+	again("--da-server", " 7560=http://da:3100/").ok(t)
 	require.NotContains(t, again().ok(t), "DA server", "the flag is recalled")
 	require.Subset(t, settings("op-node.env"), map[string]string{
-		"OP_SUPERNODE_VN_690_ALTDA_ENABLED": "true", "OP_SUPERNODE_VN_690_ALTDA_DA_SERVER": "http://da:3100", "OP_SUPERNODE_VN_690_ALTDA_GET_TIMEOUT": "1m0s",
+		"OP_SUPERNODE_VN_7560_ALTDA_ENABLED": "true", "OP_SUPERNODE_VN_7560_ALTDA_DA_SERVER": "http://da:3100", "OP_SUPERNODE_VN_7560_ALTDA_GET_TIMEOUT": "1m0s",
 	})
-	require.Subset(t, settings("op-batcher-690.env"), map[string]string{
+	require.Subset(t, settings("op-batcher-7560.env"), map[string]string{
 		"OP_BATCHER_ALTDA_ENABLED": "true", "OP_BATCHER_ALTDA_DA_SERVER": "http://da:3100", "OP_BATCHER_ALTDA_DA_SERVICE": "false", "OP_BATCHER_ALTDA_PUT_TIMEOUT": "1m0s",
 	})
 	require.NotContains(t, content(t, dir, "op-batcher-1750.env"), "ALTDA")
 
 	// The server makes generic commitments. An editor has saved this file with a byte order mark.
-	chain, err := registry.Find("", 690)
+	chain, err := registry.Find("", 7560)
 	require.NoError(t, err)
 	chain.Rollup.AltDAConfig = &rollup.AltDAConfig{CommitmentType: "GenericCommitment", DAChallengeWindow: 1, DAResolveWindow: 1}
 	text, err := json.Marshal(chain.Rollup)
 	require.NoError(t, err)
-	save(t, from, "rollup-690.json", "\ufeff"+string(text))
+	save(t, from, "rollup-7560.json", "\ufeff"+string(text))
 	again("--from", from).ok(t)
-	require.Equal(t, "true", settings("op-batcher-690.env")["OP_BATCHER_ALTDA_DA_SERVICE"])
+	require.Equal(t, "true", settings("op-batcher-7560.env")["OP_BATCHER_ALTDA_DA_SERVICE"])
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-core/forks"
 	"github.com/ethereum-optimism/optimism/op-node/rollup"
-	embedded "github.com/ethereum-optimism/optimism/op-node/superchain"
 	opflags "github.com/ethereum-optimism/optimism/op-service/flags"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/registry"
@@ -80,19 +79,20 @@ func (r *run) nodeRollup(c Chain) *rollup.Config {
 	return config
 }
 
-// gethTimes are the forks that op-geth has without flags. Its registry, which is upstream's uncorrected one, wins over
+// gethTimes are the forks that op-geth has without flags. Its registry, which has this release's times, wins over
 // a genesis file. Of a copied data directory nothing is known.
 func gethTimes(c Chain, genesisJSON []byte) map[forks.Name]*uint64 {
 	times := map[forks.Name]*uint64{}
-	listed, err := embedded.LoadOPStackRollupConfig(c.ID)
+	listed, err := registry.Find("", c.ID)
+	builtIn := err == nil && c.clientsKnow()
 	var genesis struct{ Config map[string]json.RawMessage }
-	if err != nil && json.Unmarshal(genesisJSON, &genesis) != nil {
+	if !builtIn && json.Unmarshal(genesisJSON, &genesis) != nil {
 		return nil
 	}
 	for _, fork := range forks.From(forks.Canyon) {
 		var at *uint64
-		if listed != nil {
-			times[fork] = listed.ActivationTime(fork)
+		if builtIn {
+			times[fork] = listed.Rollup.ActivationTime(fork)
 		} else if json.Unmarshal(genesis.Config[string(fork)+"Time"], &at) == nil {
 			times[fork] = at
 		}

@@ -90,7 +90,7 @@ func (r *run) poolPort(i int, c Chain) string {
 // gethSettings are op-geth's flags, as op-node/README.md explains them.
 func (r *run) gethSettings(i int, c Chain) (s settings) {
 	s.set("datadir", r.gethDir(c))
-	if !r.files.has(c.name(genesisFile)) && c.network() != "" {
+	if !r.files.has(c.name(genesisFile)) && c.clientsKnow() {
 		s.set("op-network", c.network())
 	} else {
 		s.set("networkid", c.ID)
