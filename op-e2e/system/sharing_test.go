@@ -100,4 +100,5 @@ func TestChecksAroundSharedContracts(t *testing.T) {
 	s.respect(chainA, 77)
 	require.Contains(t, s.run(printFlags+" 2>warnings", vars), "--game-type=77 --rollup-rpc=")
 	require.Contains(t, s.read("warnings"), "type 77, which this release does not know")
+	require.Contains(t, s.read("warnings"), "op-proposer refuses games of type 77")
 }

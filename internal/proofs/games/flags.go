@@ -19,6 +19,15 @@ const (
 	Monitor    = "op-dispute-mon"
 )
 
+// Proposable says whether op-proposer v1.18 starts with the respected type. Earlier releases take any.
+func (f *Factory) Proposable() bool {
+	taken := []Type{
+		gametypes.PermissionedGameType, gametypes.SuperPermissionedGameType, gametypes.CannonKonaGameType,
+		gametypes.SuperCannonKonaGameType, gametypes.FastGameType,
+	}
+	return slices.Contains(taken, f.Type)
+}
+
 // Flags returns those that tie a program to the factory. url is the node's RPC with the factory's Route.
 func (f *Factory) Flags(ctx context.Context, l1 ethereum.ContractCaller, program, url string) ([]string, error) {
 	flags := []string{"--game-factory-address=" + f.Address.Hex()}

@@ -160,6 +160,9 @@ func (a *app) printGameFlags(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	if c.Args().First() == games.Proposer && !factory.Proposable() {
+		fmt.Fprintf(a.Err, "warning: from v1.18 on, op-proposer refuses games of type %d: keep the chain's present proposer until its contracts are upgraded\n", factory.Type)
+	}
 	return a.Print(c, flags, func(w io.Writer) error {
 		_, err := fmt.Fprintln(w, strings.Join(flags, " "))
 		return err
