@@ -49,9 +49,12 @@ var queues = []Queue{
 	},
 	{
 		Name: "optimism", Module: optimismModule, Dir: "op-node/patches",
-		Patches:  []string{"queue.patch"},
-		Leave:    []string{"docs", "rust", ".github", ".circleci"},
-		Fixtures: []string{"rust/kona/crates/protocol/protocol/testdata/l1_info_vectors.json"},
+		Patches: []string{"queue.patch"},
+		Leave:   []string{"docs", "rust", ".github", ".circleci"},
+		Fixtures: []string{
+			"rust/kona/crates/protocol/genesis/tests/fixtures/rollup_config_cross_language.json",
+			"rust/kona/crates/protocol/protocol/testdata/l1_info_vectors.json",
+		},
 		Affected: []string{"op-node/chaincfg", "op-node/superchain", "op-service/eth"},
 		Generate: optimismRegistry,
 	},
