@@ -102,10 +102,8 @@ func TestEarlierLagoonUpgrade(t *testing.T) {
 		s.awaitCrossSafe(s.slotNow())
 		require.NoError(s.t, s.StopBatchers())
 		require.NoError(s.t, o.Stop(s.ctx))
-		lost, err := filepath.Glob(filepath.Join(o.Dir(), "*", "geth"))
-		require.NoError(s.t, err)
-		require.Len(s.t, lost, len(s.Chains()))
-		for _, dir := range append(lost, o.LedgerDir()) {
+		for _, dir := range []string{filepath.Join(o.Dir(), "engines"), o.LedgerDir()} {
+			require.DirExists(s.t, dir)
 			require.NoError(s.t, os.RemoveAll(dir))
 		}
 		s.net.node.Store(new(stopSequencers))

@@ -82,3 +82,12 @@ func (d *DenyList) writeAgain() {
 }
 
 func (c *simpleChainContainer) DenyListDamaged() bool { return c.denyList.damaged.Load() }
+
+// CloseUnstarted closes what NewChainContainer has opened. Stop would wait for a Start.
+func CloseUnstarted(chain InteropChain) {
+	c := chain.(*simpleChainContainer)
+	_ = c.denyList.Close() // the caller has an error already
+	if c.engine != nil {
+		_ = c.engine.Close()
+	}
+}
