@@ -6,12 +6,14 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/ethereum/go-ethereum/log"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ethereum-optimism/optimism/op-core/nuts"
 	"github.com/ethereum-optimism/optimism/op-node/rollup/derive"
+	"github.com/ethereum-optimism/optimism/op-service/eth"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/service"
 )
@@ -50,4 +52,18 @@ func TestBuiltInLagoonBundle(t *testing.T) {
 	txs, _, err := derive.LagoonActivationUpgradeTransactions(false)
 	require.NoError(t, err)
 	require.Len(t, txs, 29)
+}
+
+// After Lagoon, operators announce what v0.1.6 does, whichever bundle that had. Otherwise a rolling upgrade would fail its checks.
+func TestFingerprintsAfterLagoon(t *testing.T) {
+	c, _, err := parse(t, mainnets(t, "--shared-sequencer.enabled")...)
+	require.NoError(t, err)
+	settings, err := c.Settings(time.Unix(int64(*c.Nodes[eth.ChainIDFromUInt64(10)].Rollup.LagoonTime), 0))
+	require.NoError(t, err)
+	require.Subset(t, settings.Map(), map[string]string{
+		"dependency-set":    "0x329f92023ed1895ef49c890e567c9a4d1ef15f26b4b67c935da4adb58cfe47d2",
+		"rollup-config.10":  "0x954fde780b7aa177077003cb535eb97d96936b29f1ee05b9413a1ad2685661c7",
+		"rollup-config.130": "0x600f16a181b990049a8a0e5495b19eeadd17e01813a931386d5932a58cf10868",
+	})
+	require.NotContains(t, settings.Map(), "lagoon-bundle")
 }
