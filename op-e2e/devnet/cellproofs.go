@@ -17,9 +17,8 @@ type rawSender interface {
 	SendRawTransaction(ctx context.Context, raw hexutil.Bytes) (common.Hash, error)
 }
 
-// beforeOsaka lets op-batcher post blobs to an L1 without Osaka, as devnets of v0.1.6 and earlier have stored it. The batcher
-// sends only cell proofs, which such a pool refuses. No hash covers the proofs, so they can be replaced. Scheduling Osaka
-// would instead outdate each copy of L1's genesis file, and the release that stored the devnet could not go on with it.
+// beforeOsaka lets op-batcher post blobs to an L1 without Osaka, which is that of new devnets and of those that releases have stored.
+// The batcher sends only cell proofs, which such a pool refuses. No hash covers the proofs, so they can be replaced.
 type beforeOsaka struct{ geth rawSender }
 
 // acceptCellProofs returns the API that takes the place of geth's own method.

@@ -201,26 +201,17 @@ func (old *stored) goesOn(t *testing.T) {
 	old.ledger(t)
 }
 
-// TestStoredDevnetPostsBlobs: up to v0.1.6 a devnet's L1 had no Osaka, and op-batcher sends only Osaka's proofs of blobs.
+// TestStoredDevnetPostsBlobs: the L1 that releases have stored has no Osaka, and op-batcher sends only Osaka's proofs of blobs.
 //
 // Stage: all
 func TestStoredDevnetPostsBlobs(t *testing.T) {
-	cfg := devnet.DefaultConfig(logger(t))
-	cfg.Dir, cfg.Chains, cfg.Blobs, cfg.NoProposer = t.TempDir(), []uint64{chainA}, true, true
+	cfg := devnetConfig(t, logger(t))
+	cfg.Blobs, cfg.NoProposer = true, true
 	ctx := systemtest.Context(t)
-	artifacts, err := genesis.FindArtifacts(".")
-	require.NoError(t, err)
-	chains := genesis.DevConfig(artifacts, uint64(time.Now().Unix()), chainA)
-	chains.Lean, chains.CacheDir = true, filepath.Join(systemtest.Root(t), "build", "genesis")
-	g, err := genesis.Build(ctx, chains)
-	require.NoError(t, err)
-	g.L1.Config.OsakaTime, g.L1.Config.BlobScheduleConfig.Osaka = nil, nil
-	require.NoError(t, g.Write(filepath.Join(cfg.Dir, "genesis")))
-
 	d, err := devnet.Start(ctx, cfg)
 	require.NoError(t, err)
 	defer d.Stop(context.WithoutCancel(ctx))
-	require.Nil(t, d.Genesis().L1.Config.OsakaTime)
+	require.Nil(t, d.Genesis().L1.Config.OsakaTime, "a new L1 is still like theirs")
 	s := &scenario{t: t, ctx: ctx, Devnet: d}
 	s.until("a safe block", func(ctx context.Context) (bool, error) {
 		st, err := d.Operator(0).Rollup(chainA).SyncStatus(ctx)
