@@ -283,6 +283,7 @@ soak: contracts bin/devnet $(if $(filter stock,$(ENGINES)),stock-geth) ## ever n
 
 .PHONY: drill
 drill: contracts bin/devnet ## kill leaders of four operators, and op-conductor's, and compare: build/reports/drill.json
+	@ops/scripts/stock.sh op-conductor op-node op-geth
 	bin/devnet drill $(ARGS)
 
 .PHONY: judge

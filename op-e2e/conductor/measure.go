@@ -1,7 +1,7 @@
 // Package conductor measures how long a chain makes no blocks when upstream's op-conductor
 // loses its leader, for comparison with the shared sequencer's own failover.
 //
-// Three operators run one chain with blocks of one second: each is a process with
+// Three operators run one chain with blocks of one second: each is a process that runs
 // upstream's op-conductor, its op-node and op-geth, on one L1. The op-nodes gossip blocks
 // to each other, the conductors elect a leader with raft. The leader's process is killed
 // with SIGKILL again and again, restarted, and killed once more when all is well.
@@ -37,6 +37,8 @@ type Config struct {
 	Dir string
 	// Artifacts are the contracts; empty: those of `make contracts`.
 	Artifacts string
+	// Stock is the directory of upstream's op-conductor, op-node and op-geth; empty: build/stock.
+	Stock string
 	// Unit is a program and its arguments that calls RunUnit with the argument added
 	// to them.
 	Unit []string

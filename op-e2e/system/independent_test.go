@@ -20,7 +20,7 @@ import (
 // Stage: all
 func TestStockIsUpstreams(t *testing.T) {
 	const optimism, geth = "github.com/ethereum-optimism/optimism", "github.com/ethereum/go-ethereum"
-	for _, name := range []string{"stock-op-node", "stock-op-supernode", "op-batcher", "stock-op-proposer", "stock-op-challenger", "stock-cannon", "stock-op-dispute-mon"} {
+	for _, name := range []string{"stock-op-node", "stock-op-supernode", "op-batcher", "stock-op-proposer", "stock-op-challenger", "stock-cannon", "stock-op-dispute-mon", "stock-op-conductor"} {
 		info, err := buildinfo.ReadFile(systemtest.Program(t, name))
 		require.NoError(t, err)
 		require.Equal(t, optimism, info.Main.Path, name)

@@ -10,7 +10,7 @@ mkdir -p "$out"
 build() { ops/scripts/link.sh "$out/$name" "$1"; }
 
 [ $# -gt 0 ] || set -- devnet op-node op-shared-sequencer op-batcher op-geth faulty-leader stock-op-geth stock-op-node \
-  stock-op-challenger stock-cannon stock-op-proposer stock-op-dispute-mon stock-op-supernode
+  stock-op-challenger stock-cannon stock-op-proposer stock-op-dispute-mon stock-op-supernode stock-op-conductor
 for name in "$@"; do
   # Go takes seconds to find that out, so one run of `make test` asks it once.
   [ "$(cat "$out/$name.run" 2>/dev/null)" != "${TEST_RUN:-none}" ] || continue

@@ -24,7 +24,7 @@ var (
 	roundsFlag      = &cli.IntFlag{Name: "rounds", EnvVars: env("ROUNDS"), Usage: "Rounds beside stock. 0: up to 3, by the scenario."}
 	onlyFlag        = &cli.StringFlag{Name: "only", EnvVars: env("ONLY"), Usage: "Scenarios to run, separated by commas: " + strings.Join(bench.Scenarios(), ", ") + ". Empty: all but the last three."}
 	rowsFlag        = &cli.StringFlag{Name: "rows", Usage: "A regular expression for the names of the rows to run in the scenario set. 'remote writes' selects the writes of the scenario gateway. Empty: all."}
-	stockFlag       = &cli.StringFlag{Name: "stock", EnvVars: env("STOCK"), Value: filepath.Join("build", "stock"), Usage: "Directory of stock's binaries, op-node and op-geth."}
+	stockFlag       = &cli.StringFlag{Name: "stock", EnvVars: env("STOCK"), Value: filepath.Join("build", "stock"), Usage: "Directory of stock's binaries: op-node, op-geth, and for the drill op-conductor."}
 	benchNodeFlag   = &cli.StringFlag{Name: "op-node", EnvVars: env("OP_NODE"), Value: filepath.Join("bin", "op-node"), Usage: "Our op-node."}
 	profilesFlag    = &cli.StringFlag{Name: "profiles", Usage: "Directory for CPU profiles of op-node and op-geth in each measurement. Empty: none."}
 	previousFlag    = &cli.StringFlag{Name: "previous", Usage: "An earlier release to compare with, as <name>=<directory of its op-node, op-geth and devnet>."}

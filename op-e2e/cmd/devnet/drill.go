@@ -5,6 +5,7 @@ package main
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -28,7 +29,7 @@ var drillOperatorsFlag = &cli.IntFlag{Name: operatorsFlag.Name, Value: 4, Hidden
 
 var drillFlags = slices.Concat(
 	commonWithout(operatorsFlag, separateFlag),
-	[]cli.Flag{chainsFlag, drillOperatorsFlag, killsFlag, conductorKillsFlag, seedFlag, quickFlag, loadFlag, drillReportFlag},
+	[]cli.Flag{chainsFlag, drillOperatorsFlag, killsFlag, conductorKillsFlag, stockFlag, seedFlag, quickFlag, loadFlag, drillReportFlag},
 )
 
 // drillCommands are drill, and a command that drill starts as a process.
@@ -77,11 +78,15 @@ func drillOn(c *cli.Context, dc devnet.Config, chains []uint64) (printed, error)
 		}
 	}
 	if compare > 0 {
+		stock := c.String(stockFlag.Name)
+		if _, err := os.Stat(filepath.Join(stock, "op-conductor")); err != nil { // it would be missed only after the whole drill
+			return nil, fmt.Errorf("--%s: %w: `make drill` builds upstream's programs, and --%s 0 does without them", stockFlag.Name, err, conductorKillsFlag.Name)
+		}
 		self, err := os.Executable()
 		if err != nil {
 			return nil, err
 		}
-		cfg.Conductor = &conductor.Config{Kills: compare, Seed: cfg.Seed, Artifacts: dc.Artifacts, Unit: []string{self, conductorUnit}, Log: dc.Log}
+		cfg.Conductor = &conductor.Config{Kills: compare, Seed: cfg.Seed, Artifacts: dc.Artifacts, Stock: stock, Unit: []string{self, conductorUnit}, Log: dc.Log}
 	}
 	return failover.Run(c.Context, cfg)
 }
