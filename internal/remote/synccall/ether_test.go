@@ -85,7 +85,7 @@ func TestRoutersLeaveNoEtherUnrelayed(t *testing.T) {
 				})
 			}
 			t.Logf("%d messages", sent)
-			if len(testflags.Seeds(*trees / 2)) > 1 {
+			if len(testflags.Seeds(*trees/2)) > 1 {
 				require.Positive(t, sent)
 			}
 		})
