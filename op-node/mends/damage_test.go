@@ -16,7 +16,9 @@ import (
 	"github.com/stretchr/testify/require"
 	bolt "go.etcd.io/bbolt"
 
+	"github.com/ethereum-optimism/optimism/op-node/node/safedb"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
+	oplog "github.com/ethereum-optimism/optimism/op-service/log"
 	"github.com/ethereum-optimism/optimism/op-supernode/supernode/activity/interop"
 	"github.com/ethereum-optimism/optimism/op-supernode/supernode/activity/interop/raftwallogdb"
 	"github.com/ethereum-optimism/optimism/op-supernode/supernode/checked"
@@ -232,5 +234,40 @@ func TestWellFormedDamage(t *testing.T) {
 			})
 			require.ErrorIs(t, n.start(t), checked.ErrDamaged, tt.file)
 		})
+	}
+}
+
+// The verifier reads from the safe heads which L1 block has made a block safe. Pebble has checksums of its own: after damage it
+// fails, or has lost only the newest records.
+func TestDamagedSafeHeads(t *testing.T) {
+	t.Parallel()
+	const records = 200
+	l1 := func(n uint64) eth.BlockID { return eth.BlockID{Number: n, Hash: common.Hash{1, byte(n)}} }
+	safe := func(n uint64) eth.L2BlockRef { return eth.L2BlockRef{Number: 10 * n, Hash: common.Hash{2, byte(n)}} }
+	quiet := oplog.NewLogger(oplog.DiscardHandler())
+	for _, seed := range testflags.Seeds(50) {
+		dir, rng := t.TempDir(), rand.New(rand.NewPCG(uint64(seed), 0))
+		for half := range uint64(2) { // the second start moves the first half from the log to a table
+			db, err := safedb.NewSafeDB(quiet, dir)
+			require.NoError(t, err)
+			for n := 1 + half*records/2; n <= (half+1)*records/2; n++ {
+				require.NoError(t, db.SafeHeadUpdated(safe(n), l1(n)))
+			}
+			require.NoError(t, db.Close())
+		}
+		files, err := filepath.Glob(filepath.Join(dir, []string{"*.sst", "*.log"}[seed%2]))
+		require.NoError(t, err)
+		damageBytes(t, rng, files[len(files)-1])
+
+		db, err := safedb.NewSafeDB(quiet, dir)
+		if err != nil {
+			continue // its virtual node does not start
+		}
+		for n := uint64(2); n <= records; n++ {
+			if at, _, err := db.L1AtSafeHead(t.Context(), safe(n).Number); err == nil {
+				require.Equal(t, l1(n), at, "seed %d", seed)
+			}
+		}
+		require.NoError(t, db.Close())
 	}
 }
