@@ -16,8 +16,7 @@ var implementationSlot = common.HexToHash("0x360894a13ba1a3210667c828492db98dca3
 // statelessInboxes are the code hashes of CrossL2Inbox that write no storage, and read a message's checksum only to see whether
 // that slot is warm. TestStatelessInboxes shows that for each.
 var statelessInboxes = []common.Hash{
-	common.HexToHash("0xbc2867907c1132482fd0ee584c890705b3647f470f05300d9f615f945a87917a"), // Lagoon's upgrade deploys it
-	common.HexToHash("0x7a25f8bf538106e01daf0c561639c137b51bbcf399726c03014a20573c8d99b3"), // a genesis of our contracts' build has it
+	common.HexToHash("0x7a25f8bf538106e01daf0c561639c137b51bbcf399726c03014a20573c8d99b3"), // of Lagoon's upgrade, and of a genesis with Lagoon
 }
 
 // isIdleChecksum says that a slot need not be read from the client, and counts as zero. Every message has a new checksum, so each

@@ -142,7 +142,7 @@ func TestStatelessInboxes(t *testing.T) {
 		require.Zero(t, b.execute(s, many...), "round trips")
 		b.seal(s)
 	}
-	require.ElementsMatch(t, statelessInboxes, shown)
+	require.ElementsMatch(t, statelessInboxes, slices.Compact(shown))
 }
 
 func TestAnUpgradedInboxIsRead(t *testing.T) {
