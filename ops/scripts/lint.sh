@@ -31,5 +31,7 @@ done
 
 # Our files in upstream's packages: golangci-lint would find hundreds of things beside them.
 packages() { git -C "$1" ls-files '*.go' | xargs -n1 dirname | sort -u | sed "s|^|$2/|"; }
-go run ./ops/vet $(packages op-geth-patches github.com/ethereum/go-ethereum) $(packages op-node/patches github.com/ethereum-optimism/optimism)
+forge=github.com/ethereum-optimism/optimism/op-deployer/pkg/deployer/forge
+go run ./ops/vet $(packages op-geth-patches github.com/ethereum/go-ethereum) $(packages op-node/patches github.com/ethereum-optimism/optimism | grep -vx $forge)
+go run ./ops/vet -scannererr=false $forge # upstream's anvil.go has such a scanner
 go run ./ops/vet -test=false $(packages cometbft-patches github.com/cometbft/cometbft) # the tests there are all upstream's
