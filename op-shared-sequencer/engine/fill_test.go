@@ -20,12 +20,30 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/stock"
 )
 
+// poolFollowsABlock is for op-reth, whose pool learns of Lagoon only from a block after the genesis.
+func (r *rig) poolFollowsABlock() {
+	if !r.process {
+		return
+	}
+	r.addToPool(r.chain.Transfer(19, 0, to(19)))
+	s := r.open()
+	_, _, err := s.Fill(ctxFor(r.t), engine.FillOptions{})
+	require.NoError(r.t, err)
+	r.seal(s)
+	wait.Until(r.t, func() bool {
+		var pool struct{ Pending hexutil.Uint64 }
+		require.NoError(r.t, r.call(&pool, "txpool_status"))
+		return pool.Pending == 0
+	}, "the pool to drop the block's transaction")
+}
+
 func TestFill(t *testing.T) {
 	t.Parallel()
 	each(t, func(t *testing.T, r *rig) {
 		ctx := ctxFor(t)
 		skipped, interop := r.chain.Transfer(1, 0, to(2)), r.chain.Interop(2, 0, to(3))
 		skip := []common.Hash{enginetest.Decode(t, skipped).Hash()}
+		r.poolFollowsABlock()
 		r.addToPool(
 			r.chain.Transfer(0, 0, to(1)), r.chain.Transfer(0, 1, to(1)),
 			skipped, r.chain.Transfer(1, 1, to(2)),

@@ -3,6 +3,7 @@ package engine_test
 import (
 	"bufio"
 	"encoding/json"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/reth"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
 )
 
 func init() {
@@ -29,9 +31,12 @@ func (r *rig) reth() engine.Engine {
 	require.NoError(r.t, r.node.Close())
 	r.process = true
 	dir := r.test.TempDir()
+	// Without a filter its pool takes no transaction that executes a message.
+	filter := httptest.NewServer(enginetest.Answers{"interop_checkAccessList": "null", "admin_getFailsafeEnabled": "false"})
+	r.test.Cleanup(filter.Close)
 	node := reth.Node{
 		Chain: filepath.Join(dir, "genesis.json"), DataDir: filepath.Join(dir, "data"), JWTFile: filepath.Join(dir, "jwt.hex"),
-		Public: reth.Loopback(0), Auth: reth.Loopback(0), Modules: []string{"eth", "web3", "txpool", "miner"},
+		Public: reth.Loopback(0), Auth: reth.Loopback(0), Modules: []string{"eth", "web3", "txpool", "miner"}, Filter: filter.URL,
 	}
 	genesis, err := json.Marshal(r.chain.Genesis)
 	require.NoError(r.t, err)
