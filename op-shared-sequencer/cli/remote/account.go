@@ -118,5 +118,6 @@ func tookEffect(ctx context.Context, chain *ethclient.Client, tx *types.Transact
 		return receipt.Status == types.ReceiptStatusSuccessful, nil
 	}
 	code, err := chain.CodeAt(ctx, crypto.PubkeyToAddress(user.PublicKey), receipt.BlockNumber)
-	return bytes.Equal(code, types.AddressToDelegation(intent.Account)), err
+	// This builds on go-ethereum too, whose names for EIP-7702's prefix are not op-geth's.
+	return bytes.Equal(code, append([]byte{0xef, 0x01, 0x00}, intent.Account[:]...)), err
 }
