@@ -13,15 +13,15 @@ const amount = v.parseEther('10')
 /** Returns the call that finalizes a vault's proven withdrawal, and its hash. */
 async function withdraw(l1, target) {
   const store = (address, slot, value) => l1.rpc('hardhat_setStorageAt', address, v.toHex(BigInt(slot)), word(value))
-  for (const [proxy, name, ...args] of [[portal, 'OptimismPortal2', 0n], [lockbox, 'ETHLockbox'], [config, 'SystemConfig']]) {
+  for (const [proxy, name, ...args] of [[portal, 'OptimismPortal2', 1n, 1n], [lockbox, 'ETHLockbox'], [config, 'SystemConfig']]) {
     await l1.rpc('hardhat_setCode', proxy, artifact('Proxy').deployedBytecode.object)
     await store(proxy, named('eip1967.proxy.implementation'), (await l1.deploy(name, ...args)).address)
   }
   const w = [1n, vault, target, amount, 400_000n, '0x']
   const id = hash(v.encodeAbiParameters(v.parseAbiParameters('uint256,address,address,uint256,uint256,bytes'), w))
   for (const entry of [
-    [portal, 50, 0xdead], [portal, 55, config], [portal, 62, one], [portal, 63, lockbox], [portal, mapped(me, mapped(id, 57)), (1n << 160n) | BigInt(zero)],
-    [lockbox, 0, BigInt(config) << 16n], [lockbox, mapped(portal, 1), 1],
+    [portal, 50, 0xdead], [portal, 55, config], [portal, 62, one], [portal, 63, lockbox], [portal, 64, 1], [portal, mapped(me, mapped(id, 57)), (1n << 160n) | BigInt(zero)],
+    [lockbox, 3, zero], [lockbox, mapped(portal, 1), 1],
     [config, 108, zero], [config, mapped(v.toHex('ETH_LOCKBOX', { size: 32 }), 109), 1], [config, named('systemconfig.optimismportal'), portal],
   ]) await store(...entry)
   await l1.rpc('hardhat_setBalance', lockbox, v.toHex(100n * amount))
