@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/params"
 	"github.com/stretchr/testify/require"
 
@@ -85,16 +86,24 @@ func (s *scenario) sameAsStock(program string, upTo uint64) {
 
 // lastCommitment is the newest that a chain's batcher has posted, with its block of L1.
 func (s *scenario) lastCommitment(chain uint64) (uint64, altda.CommitmentData) {
-	l1, inbox := s.dial(s.L1().HTTP()), s.Genesis().Rollup[chain].BatchInboxAddress
 	for number := s.L1().Head().Number.Uint64(); ; number-- {
 		require.Positive(s.t, number, "chain %d has posted nothing", chain)
-		for _, tx := range must.Get(l1.BlockByNumber(s.ctx, bigInt(number))).Transactions() {
-			if tx.To() != nil && *tx.To() == inbox {
-				require.EqualValues(s.t, deriveparams.DerivationVersion1, tx.Data()[0], "a batch is on L1")
-				return number, must.Get(altda.DecodeCommitmentData(tx.Data()[1:]))
-			}
+		if posted := s.commitments(chain, number); len(posted) > 0 {
+			return number, posted[0]
 		}
 	}
+}
+
+// commitments are those of a chain in a block of L1.
+func (s *scenario) commitments(chain, number uint64) (posted []altda.CommitmentData) {
+	l1, inbox := s.dial(s.L1().HTTP()), s.Genesis().Rollup[chain].BatchInboxAddress
+	for _, tx := range must.Get(l1.BlockByNumber(s.ctx, bigInt(number))).Transactions() {
+		if tx.To() != nil && *tx.To() == inbox {
+			require.EqualValues(s.t, deriveparams.DerivationVersion1, tx.Data()[0], "a batch is on L1")
+			posted = append(posted, must.Get(altda.DecodeCommitmentData(tx.Data()[1:])))
+		}
+	}
+	return posted
 }
 
 // Chain B has Keccak commitments, which can be challenged on L1. Chain A is a standard rollup.
@@ -177,10 +186,15 @@ func challengeExpires(s *scenario) {
 	kept := s.executes(s.over(s.user(2), chainA, chainB))
 	s.awaitCrossSafe(kept[0].Timestamp)
 	da := s.Genesis().Rollup[chainB].AltDAConfig
-	postedIn, commitment := s.lastCommitment(chainB)
-	require.Equal(s.t, altda.Keccak256CommitmentType, commitment.CommitmentType())
-	challenge := must.Get(must.Get(bindings.DataAvailabilityChallengeMetaData.GetAbi()).Pack("challenge", bigInt(postedIn), commitment.Encode()))
-	receipt := s.onL1(s.l1User(0), devnet.Tx{To: da.DAChallengeAddress, Gas: 500_000, Value: big.NewInt(params.GWei), Data: challenge})
+	// After a restart the batcher posts batches that derivation drops anyway. This L1 block has one that has counted.
+	derived := must.Get(s.Rollup(chainB).SyncStatus(s.ctx)).CurrentL1.Number
+	postedIn := must.Get(s.Rollup(chainB).SafeHeadAtL1Block(s.ctx, derived)).L1Block.Number
+	var receipt *types.Receipt
+	for _, commitment := range s.commitments(chainB, postedIn) {
+		require.Equal(s.t, altda.Keccak256CommitmentType, commitment.CommitmentType())
+		challenge := must.Get(must.Get(bindings.DataAvailabilityChallengeMetaData.GetAbi()).Pack("challenge", bigInt(postedIn), commitment.Encode()))
+		receipt = s.onL1(s.l1User(0), devnet.Tx{To: da.DAChallengeAddress, Gas: 500_000, Value: big.NewInt(params.GWei), Data: challenge})
+	}
 
 	safeAt := func(l1 uint64) uint64 { return must.Get(s.Rollup(chainB).SafeHeadAtL1Block(s.ctx, l1)).SafeHead.Number }
 	s.awaitHeads(chainB, "the batch to be read", func(st *eth.SyncStatus) bool { return st.CurrentL1.Number > postedIn })
