@@ -3,6 +3,7 @@ package derive
 import (
 	"context"
 	"errors"
+	"math"
 
 	"github.com/ethereum/go-ethereum"
 	"github.com/ethereum/go-ethereum/rpc"
@@ -56,11 +57,16 @@ func (r *batchRetry) PayloadByNumber(ctx context.Context, n uint64) (*eth.Execut
 	return payload, err
 }
 
-// seen remembers that the engine did not answer. If it answered that it lacks the block, or the batch begins before
-// the chain does, another try would end in the same way.
+// codePruned is how clients answer for history that they have deleted.
+const codePruned = 4444
+
+// seen remembers that the engine has failed. If it has said that it lacks the block, or the batch begins before the chain does,
+// another try would end in the same way, and a batcher could halt derivation.
 func (r *batchRetry) seen(n uint64, err error) {
 	var answer rpc.Error
-	if err != nil && n+1 > r.genesis && !errors.Is(err, ethereum.NotFound) && !errors.As(err, &answer) {
+	lacks := errors.Is(err, ethereum.NotFound) || errors.As(err, &answer) && answer.ErrorCode() == codePruned
+	inChain := r.genesis <= n && n <= math.MaxInt64 // a number below zero has wrapped around
+	if err != nil && inChain && !lacks {
 		r.failed = err
 	}
 }
