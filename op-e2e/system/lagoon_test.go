@@ -89,12 +89,12 @@ func TestEarlierLagoonUpgrade(t *testing.T) {
 	}
 
 	s.step("the new release derives the block again", func(s *scenario) {
-		require.NoError(s.t, o.StopNode(s.ctx))
+		require.NoError(s.t, o.Stop(s.ctx)) // its clients too, which then call no block safe that is not final
 		nuts.LagoonNUTBundleJSON = final
-		for _, id := range s.Chains() { // without these it begins at the finalized block
-			require.NoError(s.t, os.RemoveAll(filepath.Join(filepath.Dir(o.DenyListDir(id)), "safe_db")))
+		require.NoError(s.t, o.Start(s.ctx))
+		for _, id := range s.Chains() {
+			require.NoError(s.t, s.dial(o.NodeRPC(id)).Client().CallContext(s.ctx, nil, "admin_resetDerivationPipeline"))
 		}
-		require.NoError(s.t, o.StartNode(s.ctx))
 		s.awaitCrossSafe(s.bridges(s.user(1), chainA, chainB)[0].Timestamp)
 		goesOn(s)
 	})

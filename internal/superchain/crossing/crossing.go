@@ -3,8 +3,8 @@
 // Those of a release need not be those of the release before. A node that derived Lagoon's first block again with its own
 // would leave the chain. So it takes them from that block, and records them if they differ, in case its client loses the block.
 //
-// Only a block that the set has agreed on, or that was derived from L1, counts. Otherwise the key that signs gossip could
-// choose the upgrade.
+// Only a block that the node has derived from L1 counts in general. Otherwise the key that signs gossip, or a set, could choose
+// the upgrade. A block that is only agreed counts if it has the bundle that our earlier releases had built in.
 package crossing
 
 import (
@@ -23,6 +23,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-core/forks"
 	"github.com/ethereum-optimism/optimism/op-node/rollup"
 	"github.com/ethereum-optimism/optimism/op-node/rollup/derive"
+	"github.com/ethereum-optimism/optimism/op-supernode/supernode/checked"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/registry"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/schedule"
@@ -33,6 +34,9 @@ const (
 	recordFile    = "lagoon-upgrade.json"
 	recordVersion = 1
 )
+
+// earlierBundle is the derive.LagoonBundleID of op-node v1.19.6, on which our releases up to v0.1.6 are built.
+var earlierBundle = common.HexToHash("0x240058c9227f439e778bedcc17ff999ddbf2517327af0f8c11cab1d980277d44")
 
 type record struct {
 	Version      int             `json:"version"`
@@ -56,8 +60,9 @@ func Decides(chain *rollup.Config, givenBundle []byte) bool {
 type Chain struct {
 	Rollup *rollup.Config
 	Dir    string // op-supernode's, for this chain
-	// Settled returns the transactions of a block that is agreed or safe, or none if the node has no such block.
-	Settled func(ctx context.Context, number uint64) ([]hexutil.Bytes, error)
+	// Derived and Agreed return the transactions of a block that is safe, or in the ledger. They return none if there is no such block.
+	Derived func(ctx context.Context, number uint64) ([]hexutil.Bytes, error)
+	Agreed  func(number uint64) ([]hexutil.Bytes, error)
 
 	mu    sync.Mutex
 	known bool
@@ -96,7 +101,11 @@ func (c *Chain) recorded(number uint64) ([]hexutil.Bytes, error) {
 		return nil, err
 	}
 	var r record
-	if err := json.Unmarshal(data, &r); err != nil {
+	err = json.Unmarshal(data, &r)
+	if err == nil && r.Version == recordVersion {
+		err = checked.JSON[record](nil, data)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("%s: %w: delete it, and op-node writes it again from its client's block", path, err)
 	}
 	if r.Version != recordVersion {
@@ -108,12 +117,24 @@ func (c *Chain) recorded(number uint64) ([]hexutil.Bytes, error) {
 	return r.Transactions, nil
 }
 
+// find returns the chain's upgrade transactions, unless they are this release's.
+func (c *Chain) find(ctx context.Context, number uint64) ([]hexutil.Bytes, error) {
+	agreed, err := c.Agreed(number)
+	if err != nil {
+		return nil, err
+	}
+	if other := derive.OtherLagoonUpgrade(agreed); derive.LagoonBundleID(other) == earlierBundle {
+		return other, nil
+	}
+	derived, err := c.Derived(ctx, number)
+	return derive.OtherLagoonUpgrade(derived), err
+}
+
 func (c *Chain) learn(ctx context.Context, number uint64) ([]hexutil.Bytes, error) {
-	block, err := c.Settled(ctx, number)
+	other, err := c.find(ctx, number)
 	if err != nil {
 		return nil, fmt.Errorf("reading block %d: %w", number, err)
 	}
-	other := derive.OtherLagoonUpgrade(block)
 	if len(other) == 0 {
 		return nil, nil
 	}
@@ -124,5 +145,5 @@ func (c *Chain) learn(ctx context.Context, number uint64) ([]hexutil.Bytes, erro
 	if err := os.MkdirAll(c.Dir, 0o755); err != nil {
 		return nil, err
 	}
-	return other, durable.Replace(durable.OS{}, filepath.Join(c.Dir, recordFile), data)
+	return other, durable.Replace(durable.OS{}, filepath.Join(c.Dir, recordFile), checked.WithSum(nil, data))
 }

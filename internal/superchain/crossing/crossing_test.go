@@ -1,9 +1,12 @@
 package crossing
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"math/big"
+	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 
@@ -29,6 +32,8 @@ func depositOf(t *testing.T, from common.Address) hexutil.Bytes {
 	return raw
 }
 
+func noBlock(uint64) ([]hexutil.Bytes, error) { return nil, nil }
+
 func TestUpgrade(t *testing.T) {
 	for _, withOthers := range []bool{true, false} {
 		own, _, err := derive.LagoonActivationUpgradeTransactions(withOthers)
@@ -38,7 +43,7 @@ func TestUpgrade(t *testing.T) {
 		dir := t.TempDir()
 		// starts is a node whose client has a block 6, or fails.
 		starts := func(lagoon uint64, block []hexutil.Bytes, failure error) ([]hexutil.Bytes, error) {
-			c := &Chain{Rollup: crossingAt(lagoon), Dir: dir, Settled: func(_ context.Context, number uint64) ([]hexutil.Bytes, error) {
+			c := &Chain{Rollup: crossingAt(lagoon), Dir: dir, Agreed: noBlock, Derived: func(_ context.Context, number uint64) ([]hexutil.Bytes, error) {
 				if number != 6 {
 					return nil, nil
 				}
@@ -62,7 +67,37 @@ func TestUpgrade(t *testing.T) {
 		gives(earlier, 111, slices.Concat(before, earlier), "it has crossed with an earlier release")
 		gives(earlier, 111, nil, "its client has lost the block")
 		gives(nil, 121, nil, "the fork has another time now")
+
+		path := filepath.Join(dir, recordFile)
+		stored, err := os.ReadFile(path)
+		require.NoError(t, err)
+		require.NoError(t, os.WriteFile(path, bytes.Replace(stored, []byte("0000"), []byte("0001"), 1), 0o644))
+		_, err = starts(111, nil, nil)
+		require.ErrorContains(t, err, "delete it")
 	}
+}
+
+// A set cannot choose its nodes' upgrade, but may have crossed just before they get this release.
+func TestAgreedBlock(t *testing.T) {
+	own, _, err := derive.LagoonActivationUpgradeTransactions(true)
+	require.NoError(t, err)
+	earlier, invented := slices.Delete(slices.Clone(own), 3, 4), slices.Delete(slices.Clone(own), 4, 5)
+	defer func(id common.Hash) { earlierBundle = id }(earlierBundle)
+	earlierBundle = derive.LagoonBundleID(earlier[1 : len(earlier)-1])
+	upgradeAfter := func(agreed []hexutil.Bytes) []hexutil.Bytes {
+		c := &Chain{
+			Rollup: crossingAt(110), Dir: t.TempDir(),
+			Agreed: func(uint64) ([]hexutil.Bytes, error) {
+				return slices.Insert(agreed, 0, depositOf(t, derive.L1InfoDepositerAddress)), nil
+			},
+			Derived: func(context.Context, uint64) ([]hexutil.Bytes, error) { return nil, nil },
+		}
+		upgrade, err := c.Upgrade(t.Context())
+		require.NoError(t, err)
+		return upgrade
+	}
+	require.Equal(t, earlier, upgradeAfter(slices.Clone(earlier)))
+	require.Empty(t, upgradeAfter(invented))
 }
 
 func TestDecides(t *testing.T) {

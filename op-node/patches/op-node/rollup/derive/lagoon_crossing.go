@@ -8,6 +8,7 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/crypto"
 
 	"github.com/ethereum-optimism/optimism/op-core/forks"
 	optypes "github.com/ethereum-optimism/optimism/op-core/types"
@@ -36,6 +37,11 @@ func OtherLagoonUpgrade(block []hexutil.Bytes) []hexutil.Bytes {
 		return nil
 	}
 	return upgrade
+}
+
+// LagoonBundleID is the same for a bundle's transactions on every chain.
+func LagoonBundleID(upgrade []hexutil.Bytes) common.Hash {
+	return crypto.Keccak256Hash(slices.Concat(withoutWrappers(upgrade)...))
 }
 
 func endsWith(txs, end []hexutil.Bytes) bool {
