@@ -135,7 +135,7 @@ func TestPrunedReceipts(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
-				n := &storedNode{dir: halfwayDir(t), safe: end, pruned: 10}
+				n := &storedNode{dir: halfwayDir(t), safe: end, pruned: 10, bodies: 5}
 				tt.damage(t, n.dir)
 				n.runs(t)
 				require.Equal(t, tt.waitsAfter, n.verified())
@@ -155,6 +155,46 @@ func TestPrunedReceipts(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A verifier without results reads older logs first.
+func TestBackfillOfPrunedReceipts(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		n := &storedNode{dir: t.TempDir(), safe: halfway, first: genesisTime + 4, pruned: 3}
+		n.runs(t)
+		require.Equal(t, []interop.Fault{{Kind: interop.ReceiptsMissing, Chain: chain901}}, n.Faults())
+		n.stop()
+
+		n.spare = true
+		n.runs(t)
+		require.EqualValues(t, halfway, n.verified())
+		require.Empty(t, n.Faults())
+	})
+}
+
+// Upstream halts for good, as the reorg empties its index. The messages of the second half are then in no index.
+func TestReorgOfTheFirstResult(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		n := &storedNode{dir: halfwayDir(t), safe: halfway + 6, first: halfway + 2}
+		require.NoError(t, os.Remove(filepath.Join(n.dir, "VerifiedAtTimestamp.db")))
+		n.runs(t)
+		n.stop()
+
+		n.safe = end
+		require.NoError(t, n.start(t))
+		n.l1.set(halfway/perL1, end)
+		n.settle()
+		require.EqualValues(t, end, n.verified())
+		require.Empty(t, n.Faults())
+		for id, c := range n.chains {
+			require.Equal(t, soundResults(t)[fmt.Sprint("safe block of ", id, " at ", end)], c.blocks[len(c.blocks)-1].Ref.ID())
+		}
+		result, _, err := n.VerifiedResultAtTimestamp(n.first)
+		require.NoError(t, err)
+		require.Equal(t, n.l1.block(n.first/perL1).ID(), result.L1Inclusion, "it has begun again where it first did")
+	})
 }
 
 // A node that lacks a chain of its dependency set knows nothing of that chain's messages.

@@ -133,7 +133,7 @@ func (c *storedChain) SyncStatus(context.Context) (*eth.SyncStatus, error) {
 }
 
 func (c *storedChain) FirstSafeHeadTimestamp(context.Context) (uint64, error) {
-	return genesisTime, nil
+	return max(genesisTime, c.node.first), nil
 }
 
 func (c *storedChain) TimestampToBlockNumber(_ context.Context, ts uint64) (uint64, error) {
@@ -156,6 +156,9 @@ func (c *storedChain) OptimisticAt(_ context.Context, ts uint64) (l2, l1 eth.Blo
 }
 
 func (c *storedChain) OutputV0AtBlockNumber(_ context.Context, number uint64) (*eth.OutputV0, error) {
+	if c.id == chain901 && number < c.node.bodies {
+		return nil, errors.New("pruned history unavailable")
+	}
 	b, err := c.at(number)
 	return &eth.OutputV0{BlockHash: b.Ref.Hash}, err
 }
@@ -184,6 +187,12 @@ func (c *storedChain) PayloadByHash(_ context.Context, hash common.Hash) (*eth.E
 	return &eth.ExecutionPayloadEnvelope{ExecutionPayload: &eth.ExecutionPayload{BlockHash: hash, ParentHash: b.Ref.ParentHash}}, err
 }
 
+func (c *storedChain) HasDeniedAtOrAfterTimestamp(uint64) (bool, error) { return false, nil }
+
+func (c *storedChain) PruneDeniedAtOrAfterTimestamp(uint64) (map[uint64][]common.Hash, error) {
+	return nil, nil
+}
+
 func (c *storedChain) InvalidateBlock(_ context.Context, number uint64, hash common.Hash, ts uint64, state, passer eth.Bytes32, _ *eth.ExecutionPayloadEnvelope) (bool, error) {
 	defer c.derive()
 	return true, c.denied.Add(number, hash, ts, state, passer)
@@ -195,8 +204,10 @@ type storedNode struct {
 	dir    string
 	safe   uint64 // the timestamp up to which its chains are derived
 	pruned uint64 // its client of 901 lacks the receipts below this block
+	bodies uint64 // and the whole blocks below this one
 	spare  bool   // it has another client of 901
 	hosts  []eth.ChainID
+	first  uint64 // the timestamp at which it begins without results, after a backfill; 0: the genesis
 
 	l1      *forkingL1
 	chains  map[eth.ChainID]*storedChain
@@ -229,7 +240,7 @@ func (n *storedNode) start(t *testing.T) error {
 		}
 	}
 	var err error
-	if n.Interop, err = interop.New(oplog.FromGeth(testflags.Log(t)), genesisTime, interoptest.SetOf(t, set, 0), hosted, n.dir, n.l1, 0, nil); err != nil {
+	if n.Interop, err = interop.New(oplog.FromGeth(testflags.Log(t)), genesisTime, interoptest.SetOf(t, set, 0), hosted, n.dir, n.l1, interop.DefaultLogBackfillDepth, nil); err != nil {
 		return err
 	}
 	spare := config.SpareReceipts{}

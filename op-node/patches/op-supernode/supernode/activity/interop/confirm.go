@@ -1,6 +1,7 @@
 package interop
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
@@ -9,7 +10,9 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-core/interop"
 	"github.com/ethereum-optimism/optimism/op-core/interop/messages"
+	optypes "github.com/ethereum-optimism/optimism/op-core/types"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
+	"github.com/ethereum-optimism/optimism/op-supernode/config"
 	cc "github.com/ethereum-optimism/optimism/op-supernode/supernode/chain_container"
 )
 
@@ -113,19 +116,53 @@ func (m *missingReceipts) Error() string {
 	return fmt.Sprintf("no client gives the receipts of block %d of chain %s: %v", m.block, m.chain, m.cause)
 }
 
-// receiptsOf reads a canonical block. Only the chain's own client says which that is: the clients of both check receipts
-// against the block's header.
+// receiptsOf reads a canonical block.
 func (i *Interop) receiptsOf(chain cc.ChainContainer, number uint64) (eth.BlockInfo, types.Receipts, error) {
-	output, err := chain.OutputV0AtBlockNumber(i.ctx, number)
-	if err != nil {
-		return nil, nil, fmt.Errorf("block %d of chain %s: %v", number, chain.ID(), err)
-	}
-	info, receipts, err := chain.FetchReceipts(i.ctx, eth.BlockID{Hash: output.BlockHash, Number: number})
-	if spare := i.guard.spare[chain.ID()]; err != nil && spare != nil {
-		info, receipts, err = spare.FetchReceipts(i.ctx, output.BlockHash)
-	}
+	block, err := i.canonicalBlock(chain, number)
 	if err != nil {
 		return nil, nil, &missingReceipts{chain.ID(), number, err}
 	}
-	return info, receipts.Geth(), nil
+	info, receipts, err := i.withSpare(chain).FetchReceipts(i.ctx, block)
+	return info, receipts.Geth(), err
+}
+
+// canonicalBlock asks the chain's own client. If that has pruned the whole block, the result of its timestamp names it.
+func (i *Interop) canonicalBlock(chain cc.ChainContainer, number uint64) (eth.BlockID, error) {
+	output, unread := chain.OutputV0AtBlockNumber(i.ctx, number)
+	if unread == nil {
+		return eth.BlockID{Hash: output.BlockHash, Number: number}, nil
+	}
+	ts, err := chain.BlockNumberToTimestamp(i.ctx, number)
+	if err != nil {
+		return eth.BlockID{}, err
+	}
+	result, err := i.verifiedDB.Get(ts)
+	if block, verified := result.L2Heads[chain.ID()]; err == nil && verified {
+		return block, nil
+	}
+	return eth.BlockID{}, unread
+}
+
+// spareChain is a chain whose receipts may come from its spare client. Both clients check them against the block's hash.
+type spareChain struct {
+	cc.ChainContainer
+	spare config.Receipts // may be nil
+}
+
+func (i *Interop) withSpare(chain cc.ChainContainer) cc.ChainContainer {
+	if !i.guard.on {
+		return chain
+	}
+	return spareChain{chain, i.guard.spare[chain.ID()]}
+}
+
+func (c spareChain) FetchReceipts(ctx context.Context, block eth.BlockID) (eth.BlockInfo, optypes.Receipts, error) {
+	info, receipts, err := c.ChainContainer.FetchReceipts(ctx, block)
+	if err != nil && c.spare != nil {
+		info, receipts, err = c.spare.FetchReceipts(ctx, block.Hash)
+	}
+	if err != nil {
+		return nil, nil, &missingReceipts{c.ID(), block.Number, err}
+	}
+	return info, receipts, nil
 }

@@ -14,9 +14,8 @@ import (
 )
 
 // After an L1 reorg, results whose L1 block is gone are void. Upstream takes back the newest one in each round,
-// of which there is one a second. It begins when all chains have derived the blocks after that result. By then
-// their safe heads have risen to it again, and fall a second time. This file takes back all void results at
-// once, as soon as L1 has reorganised.
+// of which there is one a second. Meanwhile safe heads may rise on the others, and fall a second time. This file
+// takes back all void results at once, as soon as L1 has reorganised.
 
 // l1Timeout bounds the calls to L1 in one round.
 const l1Timeout = 10 * time.Second
@@ -66,9 +65,6 @@ func (i *Interop) followL1() (bool, error) {
 			return false, fmt.Errorf("build rewind plan: %w", err)
 		}
 		i.log.Warn("L1 has reorganised: results are taken back", "from", gone, "to", last)
-		if first, _ := i.verifiedDB.FirstTimestamp(); gone == first { // a restart may have set it to the end of these results
-			i.verificationStartTimestamp = first
-		}
 		pending := PendingTransition{Decision: DecisionRewind, Rewind: &plan}
 		i.metrics.InteropRoundDecisions.WithLabelValues(pending.Decision.String()).Inc()
 		if err := i.verifiedDB.SetPendingTransition(pending); err != nil {

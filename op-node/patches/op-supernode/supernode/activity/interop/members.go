@@ -11,6 +11,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
+	"github.com/ethereum-optimism/optimism/op-supernode/supernode/checked"
 )
 
 // A super root is over the chains that were verified at its timestamp, which need not be today's. A result names
@@ -51,7 +52,8 @@ func (v *VerifiedDB) chainsAt(ts uint64) (ids []eth.ChainID, _ error) {
 	err := v.db.View(func(tx *bolt.Tx) (err error) {
 		changes := tx.Bucket(membersBucket)
 		if changes == nil || ts >= v.firstTimestamp {
-			ids, err = chainsOf(tx.Bucket(bucketName).Get(timestampToKey(max(ts, v.firstTimestamp))))
+			key := timestampToKey(max(ts, v.firstTimestamp))
+			ids, err = chainsOf(key, tx.Bucket(bucketName).Get(key))
 			return err
 		}
 		c := changes.Cursor()
@@ -65,7 +67,10 @@ func (v *VerifiedDB) chainsAt(ts uint64) (ids []eth.ChainID, _ error) {
 }
 
 // chainsOf returns the chains of a stored result, ascending.
-func chainsOf(stored []byte) ([]eth.ChainID, error) {
+func chainsOf(key, stored []byte) ([]eth.ChainID, error) {
+	if err := checked.JSON[VerifiedResult](key, stored); err != nil {
+		return nil, err
+	}
 	var result VerifiedResult
 	err := json.Unmarshal(stored, &result)
 	return slices.SortedFunc(maps.Keys(result.L2Heads), eth.ChainID.Cmp), err
@@ -92,7 +97,7 @@ func copyMembers(ctx context.Context, from, to *bolt.Tx, below uint64) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		ids, err := chainsOf(value)
+		ids, err := chainsOf(key, value)
 		if err != nil {
 			return err
 		}

@@ -176,8 +176,8 @@ func (i *Interop) fillIndex(chain cc.ChainContainer, head eth.BlockID, ts uint64
 	return i.checkHead(chain, head) // the client's chain may have changed meanwhile
 }
 
-// oldestWithReceipts passes over the blocks that a client has pruned, up to last. A mistake costs only time, since receipts
-// answer for blocks before an index.
+// oldestWithReceipts passes over the blocks that a client has pruned, up to last. After a mistake the index
+// begins late, and receipts answer for the blocks before it.
 func (i *Interop) oldestWithReceipts(chain cc.ChainContainer, first, last uint64) uint64 {
 	return first + uint64(sort.Search(int(last-first), func(offset int) bool {
 		_, _, err := i.receiptsOf(chain, first+uint64(offset))
