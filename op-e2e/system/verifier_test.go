@@ -3,19 +3,31 @@ package system
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"io"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
+	"github.com/ethereum/go-ethereum/common"
 	"github.com/stretchr/testify/require"
+
+	opnodeconfig "github.com/ethereum-optimism/optimism/op-node/config"
+	"github.com/ethereum-optimism/optimism/op-node/rollup"
+	opclient "github.com/ethereum-optimism/optimism/op-service/client"
+	"github.com/ethereum-optimism/optimism/op-service/eth"
+	oplog "github.com/ethereum-optimism/optimism/op-service/log"
+	opmetrics "github.com/ethereum-optimism/optimism/op-service/metrics"
+	"github.com/ethereum-optimism/optimism/op-service/sources"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/systemtest"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
 // damageAt changes a byte in each place of some files that has a pattern, at an offset from it.
@@ -33,6 +45,29 @@ func damageAt(t *testing.T, files string, pattern []byte, offset int) {
 		require.NoError(t, f.Close())
 	}
 	require.NotZero(t, found, "%s lacks %x", files, pattern)
+}
+
+// prunedEndpoint is a client that has lost the receipts of a block.
+type prunedEndpoint struct {
+	opnodeconfig.L2EndpointSetup
+	block common.Hash
+}
+
+func (e prunedEndpoint) Setup(ctx context.Context, l oplog.Logger, r *rollup.Config, m opmetrics.RPCMetricer) (opclient.RPC, *sources.EngineClientConfig, error) {
+	connection, cfg, err := e.L2EndpointSetup.Setup(ctx, l, r, m)
+	return prunedRPC{connection, e.block}, cfg, err
+}
+
+type prunedRPC struct {
+	opclient.RPC
+	block common.Hash
+}
+
+func (r prunedRPC) CallContext(ctx context.Context, result any, method string, args ...any) error {
+	if strings.HasSuffix(method, "Receipts") && args[0] == any(r.block) {
+		return nil // as op-reth's null
+	}
+	return r.RPC.CallContext(ctx, result, method, args...)
 }
 
 // TestDamagedVerifier damages each store of a node's verifier, and follows the manual. A block has been replaced before.
@@ -64,19 +99,45 @@ func TestDamagedVerifier(t *testing.T) {
 		})
 		s.settle()
 	})
-	s.step("a valid one stays, though the index is damaged", func(s *scenario) {
-		from := s.head(chainB)
+	// damagedMessage has chain B send a message, and damages its record in the index. It also returns the message's block.
+	damagedMessage := func(s *scenario) (devnet.Tx, block) {
+		number := s.head(chainB) + 1
 		message := s.executing(chainB)
-		s.awaitCrossSafe(s.slotNow())
-		const record = 64 + 16 + 32 // hashes of the block and its parent, time and counts, and the hash of a log
-		for number := from; number <= s.head(chainB); number++ {
-			if b := s.block(chainB, number); len(b.Txs) > 1 {
-				damageAt(s.t, filepath.Join(node, "chain-902", "*.wal"), slices.Concat(b.Hash[:], s.blockHash(chainB, number-1).Bytes()), 64+rng.IntN(record-64))
-			}
+		for len(s.block(chainB, number).Txs) == 1 {
+			number++
 		}
+		s.awaitCrossSafe(s.slotNow())
+		const hashes, rest = 64, 16 + 32 // of the block and its parent; the time, the counts, and the hash of a log
+		source := s.block(chainB, number)
+		damageAt(s.t, filepath.Join(node, "chain-902", "*.wal"), slices.Concat(source.Hash[:], s.blockHash(chainB, number-1).Bytes()), hashes+rng.IntN(rest))
+		return message, source
+	}
+	s.step("a valid one stays, though the index is damaged", func(s *scenario) {
+		message, _ := damagedMessage(s)
 		s.executes(s.NewBundle().Tx(s.user(3), message))
 		goesOn(s)
 		require.Contains(s.t, s.statusSays(o, "index of the logs of chain 902 was wrong, and has been rebuilt"), "check the disk")
+	})
+	s.step("if its receipts are pruned too, another RPC leads on", func(s *scenario) {
+		message, source := damagedMessage(s)
+		prune := func(c *config.Config) {
+			n := c.Nodes[eth.ChainIDFromUInt64(chainB)]
+			n.L2 = prunedEndpoint{n.L2, source.Hash}
+		}
+		require.NoError(s.t, s.restartNode(o, prune))
+		s.executes(s.NewBundle().Tx(s.user(3), message))
+		had := s.heads()
+		said := s.statusSays(o, fmt.Sprintf("until the verifier has the receipts of block %d of chain 902", source.Number))
+		require.Contains(s.t, said, "--shared-sequencer.receipts-rpc 902=")
+
+		require.NoError(s.t, s.restartNode(o, func(c *config.Config) {
+			prune(c)
+			c.ReceiptsRPCs = map[sequence.ChainID]string{chainB: o.EngineRPC(chainB)}
+		}))
+		goesOn(s)
+		s.keeps(had)
+		s.statusSays(o, "has been rebuilt")
+		require.NoError(s.t, s.restartNode(o, nil))
 	})
 	s.step("damaged results are refused, and made again", func(s *scenario) {
 		require.NoError(s.t, o.StopNode(s.ctx))
