@@ -102,7 +102,12 @@ func (s *stack) openGame(key *ecdsa.PrivateKey, chain uint64, kind uint32, root 
 	s.t.Helper()
 	factory, claim := s.ofPortal(chain, "disputeGameFactory()"), common.Hash(eth.SuperRoot(root))
 	s.transact(s.onL1, key, factory, s.words(factory, "initBonds(uint32)", kind)[0].Big(), encodeCall("create(uint32,bytes32,bytes)", kind, claim, root.Marshal()))
-	return asAddress(s.words(factory, "games(uint32,bytes32,bytes)", kind, claim, root.Marshal())[0])
+	var game common.Address
+	s.until("L1's head to have the game", func() (bool, error) { // geth gives a receipt a moment before its block is the head
+		game = asAddress(s.words(factory, "games(uint32,bytes32,bytes)", kind, claim, root.Marshal())[0])
+		return game != common.Address{}, nil
+	})
+	return game
 }
 
 // setAnchor replaces the placeholder in a chain's own factory by a true root, and returns its timestamp.
