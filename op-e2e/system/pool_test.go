@@ -87,7 +87,7 @@ func testClientKeepsOnlyItsPool(t *testing.T, engines devnet.EngineMode, program
 		require.NoError(t, err)
 		until("the first blocks", func(ctx context.Context) (bool, error) {
 			head, err := gateway.BlockNumber(ctx)
-			return head > 2, err
+			return head > 12, err // the log index keeps 1.5 MB for each of the last eight
 		})
 		heap := func() int {
 			bytes, err := profilers[chain].Heap(ctx, os.DevNull)
