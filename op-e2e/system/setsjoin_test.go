@@ -8,6 +8,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/stretchr/testify/require"
 
+	"github.com/ethereum-optimism/optimism/op-core/nuts"
 	"github.com/ethereum-optimism/optimism/op-core/predeploys"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
@@ -46,6 +47,12 @@ func (m *machine) runs(program, flags string) {
 	m.awaitAnswer(m.sharedURL(), "sharedseq_status")
 }
 
+// finalBundle is the flag with which oneSetNode crosses Lagoon as stock nodes do. The bundle that it has built in is a draft.
+func (s *stack) finalBundle() string {
+	s.write("bundle.json", string(nuts.LagoonNUTBundleJSON))
+	return "--shared-sequencer.lagoon-bundle=bundle.json"
+}
+
 // stockVerifier starts an op-supernode for one set, on clients of its own.
 func (s *stack) stockVerifier(flags string, chains ...uint64) *machine {
 	m := &machine{stack: s, name: fmt.Sprint("stock-", chains[0])}
@@ -69,7 +76,7 @@ func TestAnotherSetJoins(t *testing.T) {
 	first, alice := s.first, account(1)
 	first.startClients(chainA, chainB, chainC)
 	first.hosts(chainA, chainB)
-	first.runs(oneSetNode, "")
+	first.runs(oneSetNode, s.finalBundle())
 	first.feedBatchers()
 	s.startOld(chainC)
 	s.deposit(chainC, alice, ether(10))
@@ -112,7 +119,7 @@ func TestAnotherSetJoins(t *testing.T) {
 
 	s.say("back on the release, without that chain")
 	first.hosts(chainA, chainB)
-	first.runs(oneSetNode, "")
+	first.runs(oneSetNode, s.finalBundle())
 	first.feedBatchers()
 	s.sameRoots(first.nodeURL(), s.stockVerifier("", chainA, chainB))
 }
@@ -131,7 +138,7 @@ func TestFollowedSetIsMended(t *testing.T) {
 		first.startBatcher(chainA, first.chainURL(chainA))
 		first.startBatcher(chainB, first.chainURL(chainB))
 	}
-	first.runs(oneSetNode, "")
+	first.runs(oneSetNode, s.finalBundle())
 	feed()
 	foreign, stock := s.stockVerifier("--vn.all.sequencer.enabled", chainC), s.stockVerifier("", chainA, chainB)
 	foreign.startBatcher(chainC, foreign.chainURL(chainC))
@@ -159,7 +166,7 @@ func TestFollowedSetIsMended(t *testing.T) {
 	s.say("a directory with a wrong block")
 	s.stop(first.name)
 	s.run("rm -r first/sets first/dependency-sets.json first/root-set.json", nil) // as if it had never been upgraded
-	first.runs(oneSetNode, "")
+	first.runs(oneSetNode, s.finalBundle())
 	require.True(t, first.acceptsMessageOf(foreign, stock))
 	mend()
 	s.kill(batcherOf(chainB), first.client(chainA), first.client(chainB))
