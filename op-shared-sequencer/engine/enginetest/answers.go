@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"regexp"
 	"strings"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -20,7 +21,11 @@ const (
 	head    = `"0xe192f17cfd0bde3fc14a683b22b3f8cd5053b31829913330ef04b83e5470a7bc"`
 	block   = `{"hash":` + head + `,"number":"0x5","parentHash":"0x69b21e7a2c45827e8ea61426ccfcf75700eeea99ea5cee08a2aa57ee9e3122d5","timestamp":"0x6ab13b85"}`
 	unknown = `{"code":-32601,"message":"Method not found"}`
+	invalid = `{"code":-32602,"message":"Invalid params"}`
 )
+
+// reservedCode matches the callers to which op-reth v2.12 tells its version.
+var reservedCode = regexp.MustCompile(`"code":"(BU|EG|EJ|GE|GR|LH|LS|NB|NM|PM|RH|TE|TK)"`)
 
 // OpReth answers as op-reth v2.3.2 did on chain 901, but shorter: at its Engine API, and at its public RPC.
 func OpReth() (auth, public Answers) {
@@ -52,11 +57,14 @@ func (a Answers) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	type call struct {
 		ID     json.RawMessage
 		Method string
+		Params json.RawMessage
 	}
 	answer := func(c call) string {
 		member, text := "result", a[c.Method]
 		if text == "" {
 			text = unknown
+		} else if c.Method == "engine_getClientVersionV1" && !reservedCode.Match(c.Params) {
+			text = invalid
 		}
 		if strings.HasPrefix(text, `{"code"`) {
 			member = "error"
