@@ -66,7 +66,9 @@ func TestChecksAroundSharedContracts(t *testing.T) {
 
 	s.say("without the names of clients")
 	checked := s.follow(stepCheckContracts, vars)
-	require.Regexp(t, `(?m)^not checked.*whether any client can serve kona-host.* own client cannot: it lacks debug_executePayload`, checked)
+	require.Regexp(t, `(?m)^not checked.*whether any client can serve kona-host.* own client `, checked)
+	require.Equal(t, s.reth == "", strings.Contains(checked, "own client cannot: it lacks debug_executePayload"), checked)
+	require.NotContains(t, checked, "engine_getClientVersionV1", "each client has told its version")
 	require.Regexp(t, `(?m)^not checked.*whether any client can prove withdrawals`, checked)
 	require.NotRegexp(t, `(?m)^ok.*(kona-host|withdrawals|not checked)`, checked)
 	require.NotContains(t, checked, "has not been tested", "games.Untested has the versions of the pinned contracts")
