@@ -8,6 +8,7 @@ import (
 	"github.com/ethereum/go-ethereum/beacon/engine"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/reth"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/version"
 )
 
@@ -31,16 +32,10 @@ func (t *transport) needs(ctx context.Context) string {
 	return fmt.Sprintf("this op-geth (%s) needs %s", client.Version, same)
 }
 
-// Introduction is the argument of engine_getClientVersionV1. op-node has no client code of its own, and op-reth refuses the
-// call for any code that it does not know. So this has that of go-ethereum, on which op-node is built.
-func Introduction() engine.ClientVersionV1 {
-	return engine.ClientVersionV1{Code: engine.ClientCode, Name: "op-node", Version: version.String(), Commit: "0x00000000"}
-}
-
 // clientVersion is what the client calls itself, false if it does not say.
 func (t *transport) clientVersion(ctx context.Context) (engine.ClientVersionV1, bool) {
 	var clients []engine.ClientVersionV1
-	if err := t.CallContext(ctx, &clients, "engine_getClientVersionV1", Introduction()); err != nil || len(clients) == 0 {
+	if err := t.CallContext(ctx, &clients, "engine_getClientVersionV1", reth.Introduction()); err != nil || len(clients) == 0 {
 		return engine.ClientVersionV1{}, false
 	}
 	return clients[0], true

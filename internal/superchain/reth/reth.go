@@ -1,5 +1,5 @@
 // Package reth has the command line of an op-reth that serves an operator. Devnets, tests, containers and init all take it
-// from here, so that what is tested is what operators run.
+// from here, so that what is tested is what operators run. It also has how op-node must introduce itself to one.
 package reth
 
 import (

@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"strings"
 
-	beacon "github.com/ethereum/go-ethereum/beacon/engine"
+	"github.com/ethereum/go-ethereum/beacon/engine"
 	"golang.org/x/mod/semver"
 
 	"github.com/ethereum-optimism/optimism/op-node/rollup"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/reth"
 )
 
 // rethMinimums are the releases of op-reth that a chain needs, ascending. docs/engines.md has the same table.
@@ -45,8 +45,8 @@ func (c Client) String() string { return fmt.Sprintf("chain %s's %s", c.Chain.L2
 
 // OfRelease finds an op-reth that is too old for its chain. After an error that is unknown. Other programs have no risks.
 func (c Client) OfRelease(ctx context.Context) ([]Risk, error) {
-	var programs []beacon.ClientVersionV1
-	if err := c.Engine.Call(ctx, &programs, "engine_getClientVersionV1", engine.Introduction()); err != nil {
+	var programs []engine.ClientVersionV1
+	if err := c.Engine.Call(ctx, &programs, "engine_getClientVersionV1", reth.Introduction()); err != nil {
 		return nil, err
 	}
 	if len(programs) == 0 {
