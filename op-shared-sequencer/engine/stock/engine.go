@@ -253,6 +253,9 @@ func requestsOf(c *params.ChainConfig, time uint64) [][]byte {
 	return nil
 }
 
+// ancestorsTime bounds a read for which the chain's reconciler, which has no deadline, may hold its lease.
+const ancestorsTime = 4 * readTime
+
 // ancestors reads the headers that BLOCKHASH can ask for in the block after this one, as far as they are not known.
 // Without them it would give zero.
 func (e *Engine) ancestors(ctx context.Context, b *types.Block) error {
@@ -273,6 +276,8 @@ func (e *Engine) ancestors(ctx context.Context, b *types.Block) error {
 	for i := range calls {
 		calls[i] = rpc.BatchElem{Method: "eth_getBlockByNumber", Args: []any{hexutil.Uint64(number - 1 - uint64(i)), false}, Result: &headers[i]}
 	}
+	ctx, cancel := context.WithTimeout(ctx, ancestorsTime)
+	defer cancel()
 	if err := e.public.BatchCallContext(ctx, calls); err != nil {
 		return fmt.Errorf("%w: %w", engine.ErrUnavailable, err)
 	}
