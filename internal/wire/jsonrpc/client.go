@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/url"
 	"sync/atomic"
+	"time"
 
 	"github.com/ethereum/go-ethereum/rpc"
 )
@@ -25,6 +26,8 @@ type Options struct {
 	Auth     rpc.HTTPAuth
 	HTTP     *http.Client
 	Recorder rpc.Recorder
+
+	patience time.Duration // zero: defaultPatience
 }
 
 // Dial connects to a ws, wss, http or https URL, or to the path of an IPC socket. HTTP is left to go-ethereum.
@@ -36,7 +39,7 @@ func Dial(ctx context.Context, addr string, opts Options) (Client, error) {
 	c := &client{recorder: opts.Recorder, turn: make(chan struct{}, 1)}
 	switch u.Scheme {
 	case "ws", "wss":
-		c.dial = func(ctx context.Context) (stream, error) { return dialWebSocket(ctx, *u, opts.Auth) }
+		c.dial = func(ctx context.Context) (stream, error) { return dialPinged(ctx, *u, opts) }
 	case "":
 		c.dial = func(ctx context.Context) (stream, error) { return dialIPC(ctx, addr) }
 	default:

@@ -57,7 +57,7 @@ func DialFeed(ctx context.Context, u url.URL, maxBacklog int) (*Feed, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &Feed{socket: s.(webSocket), maxBacklog: maxBacklog, asked: map[uint64]*Subscription{}, active: map[string]*Subscription{}}
+	f := &Feed{socket: s, maxBacklog: maxBacklog, asked: map[uint64]*Subscription{}, active: map[string]*Subscription{}}
 	f.alive, f.end = context.WithCancelCause(context.Background())
 	go func() { f.end(f.read()) }()
 	go f.keepAlive()

@@ -38,7 +38,7 @@ type stream interface {
 
 type webSocket struct{ *websocket.Conn }
 
-func dialWebSocket(ctx context.Context, u url.URL, auth rpc.HTTPAuth) (stream, error) {
+func dialWebSocket(ctx context.Context, u url.URL, auth rpc.HTTPAuth) (webSocket, error) {
 	header := http.Header{}
 	if u.User != nil {
 		header.Set("Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte(u.User.String())))
@@ -46,17 +46,17 @@ func dialWebSocket(ctx context.Context, u url.URL, auth rpc.HTTPAuth) (stream, e
 	}
 	if auth != nil {
 		if err := auth(header); err != nil {
-			return nil, err
+			return webSocket{}, err
 		}
 	}
 	dialer := websocket.Dialer{NetDialContext: tcp.Dial, Proxy: http.ProxyFromEnvironment, HandshakeTimeout: handshakeTime, ReadBufferSize: bufferSize, WriteBufferSize: bufferSize}
 	c, response, err := dialer.DialContext(ctx, u.String(), header)
 	if response == nil {
-		return nil, err
+		return webSocket{}, err
 	}
 	_ = response.Body.Close()
 	if err != nil {
-		return nil, fmt.Errorf("%w (HTTP status %s)", err, response.Status)
+		return webSocket{}, fmt.Errorf("%w (HTTP status %s)", err, response.Status)
 	}
 	c.SetReadLimit(maxMessage)
 	return webSocket{c}, nil
