@@ -25,8 +25,9 @@ import (
 )
 
 type service struct {
-	hung  chan struct{}
-	calls atomic.Int32
+	hung     chan struct{}
+	released chan struct{}
+	calls    atomic.Int32
 }
 
 func (*service) Echo(v json.RawMessage) json.RawMessage { return v }
@@ -40,24 +41,33 @@ func (s *service) Hang(ctx context.Context) {
 	<-ctx.Done()
 }
 
+func (s *service) Await(ctx context.Context) {
+	select {
+	case <-s.released:
+	case <-ctx.Done():
+	}
+}
+
 // server is go-ethereum's. Its connections can be cut.
 type server struct {
 	net.Listener
 	service
 	addr  string
-	conns chan net.Conn
+	conns chan *serverConn
 }
 
 func (s *server) Accept() (net.Conn, error) {
 	c, err := s.Listener.Accept()
-	if err == nil {
-		s.conns <- c
+	if err != nil {
+		return nil, err
 	}
-	return c, err
+	accepted := &serverConn{Conn: c}
+	s.conns <- accepted
+	return accepted, nil
 }
 
 func serve(t testing.TB, transport string) *server {
-	s := &server{service: service{hung: make(chan struct{}, 1)}, conns: make(chan net.Conn, 100)}
+	s := &server{service: service{hung: make(chan struct{}, 1), released: make(chan struct{})}, conns: make(chan *serverConn, 100)}
 	handler := rpc.NewServer()
 	handler.SetBatchLimits(100, 0)
 	require.NoError(t, handler.RegisterName("test", &s.service))

@@ -15,7 +15,7 @@ import (
 // defaultPatience is for how long a WebSocket may carry neither an answer nor a pong.
 const defaultPatience = 30 * time.Second
 
-var errMute = errors.New("the connection has answered no ping")
+const pingsPerPatience = 4
 
 // pinged is a WebSocket that ends when its server has fallen mute. go-ethereum's does so for good once a write has missed its
 // deadline, as when its machine was frozen, and yet it reads on. Pings tell that from a slow call.
@@ -39,7 +39,7 @@ func (p pinged) heard() error { return p.SetReadDeadline(time.Now().Add(p.patien
 
 // pingLater goes on until the connection is closed or broken.
 func (p pinged) pingLater() {
-	time.AfterFunc(p.patience/4, func() {
+	time.AfterFunc(p.patience/pingsPerPatience, func() {
 		if p.WriteControl(websocket.PingMessage, nil, time.Now().Add(p.patience)) == nil {
 			p.pingLater()
 		}
@@ -52,7 +52,7 @@ func (p pinged) read() ([]byte, error) {
 	}
 	text, err := p.webSocket.read()
 	if failure, ok := errors.AsType[net.Error](err); ok && failure.Timeout() {
-		return nil, fmt.Errorf("%w for %v", errMute, p.patience)
+		return nil, fmt.Errorf("the connection has answered no ping for %v", p.patience)
 	}
 	return text, err
 }
