@@ -132,7 +132,6 @@ func (o *localOperator) startNode(ctx context.Context) error {
 		cfg.SharedSequencer.Wallets[sequence.ChainID(id)] = o.engines[id].HTTP()
 	}
 	cfg.SharedSequencer.Gateway = maps.Clone(cfg.SharedSequencer.Wallets)
-	cfg.SharedSequencer.SignalRetries = true
 	for id, port := range p.Mempools {
 		cfg.SharedSequencer.Gateway[sequence.ChainID(id)] = localURL(port)
 	}

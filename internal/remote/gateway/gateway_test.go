@@ -19,7 +19,6 @@ import (
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
 	"github.com/stretchr/testify/require"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/wait"
@@ -117,9 +116,7 @@ func usesGas(gas string) any {
 // A simulation stands in for a slow access list, and cannot see a subblock that may have made the call remote.
 func TestSimulationMissesSubblocks(t *testing.T) {
 	w := newWorld(t, func(c *Config) { c.ListTime = -1 })
-	var coded gethrpc.Error
-	require.ErrorAs(t, w.fails("eth_call", object{}), &coded, "in the form that programs know")
-	require.Equal(t, client.CodeBusy, coded.ErrorCode())
+	require.ErrorContains(t, w.fails("eth_call", object{}), "429 Too Many Requests")
 	w.set("eth_simulateV1", usesGas("0x1"))
 	require.Equal(t, "0x01", w.ask("eth_call", object{}, "pending"))
 	w.locked(func() { w.head.HasSubblocks = true })

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"strings"
 
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
@@ -76,9 +75,6 @@ func settle(e evidence, failure error, ask asker, block param) local {
 	}
 	if own := ask(block).err; standsWithoutVerdict(own, failure) {
 		return local{err: own}
-	}
-	if errors.Is(failure, errSlowList) {
-		return local{err: errSlowUnknown}
 	}
 	return local{err: errUnknown}
 }

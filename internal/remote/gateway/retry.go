@@ -17,7 +17,7 @@ const (
 	kindBusy       = "busy"
 	kindChainAway  = "chain-away"  // a chain that is called
 	kindClientDown = "client-down" // the gateway's own
-	// kindUnknown has no older form that programs could rely on: releases up to v0.1.4 gave a wrong answer in its place.
+	// kindUnknown: the gateway cannot tell yet whether a call is remote, or what its answer is.
 	kindUnknown = "unknown"
 	// kindRate is the sequencer's, for its rate limit. It has the code that libraries retry.
 	kindRate = "rate"
@@ -32,9 +32,6 @@ const (
 )
 
 var errUnknown = tryAgain(kindUnknown, client.CodeBusy, "busy: the client has not told whether the call reaches another chain; try again")
-
-// errSlowUnknown is errUnknown after a slow access list, which programs know from v0.1.4.
-var errSlowUnknown = tryAgain(kindBusy, client.CodeBusy, "%v", errUnknown)
 
 func tryAgain(kind string, code int, format string, args ...any) error {
 	return &client.Error{Code: code, Message: fmt.Sprintf(format, args...), Data: &client.ErrorData{Kind: kind}}
@@ -89,19 +86,16 @@ type signal struct {
 }
 
 // signalOf decides how an error of some retryKind is sent. go-ethereum's client drops the code of any answer but 2xx. So sends,
-// which replicas forward, never change, and the errors that programs know change only if the operator has asked for all.
-func signalOf(kind, method string, by carriage, all bool) signal {
+// which replicas forward, never change.
+func signalOf(kind, method string, by carriage) signal {
+	recode := kind != kindRate // which has that code already
 	switch {
 	case kind == "" || isSend(method):
 		return signal{}
-	case kind == kindRate && (by == alone || by == inBatch && all): // also if only its second step was refused
-		return signal{status: http.StatusTooManyRequests}
-	case kind == kindRate, kind != kindUnknown && !all:
-		return signal{}
-	case by == inBatch && all:
-		return signal{status: http.StatusTooManyRequests, recode: true}
-	case by != alone:
-		return signal{recode: true}
+	case by == onSocket:
+		return signal{recode: recode}
+	case by == inBatch:
+		return signal{status: http.StatusTooManyRequests, recode: recode}
 	case kind == kindClientDown: // proxies ban a backend for this one
 		return signal{status: http.StatusServiceUnavailable}
 	default:
@@ -114,7 +108,6 @@ func isSend(method string) bool { return strings.HasPrefix(method, "eth_sendRawT
 // signaller applies signalOf. A recorder is the one place where the RPC server shows each answer before it writes it.
 type signaller struct {
 	metrics  gethrpc.Recorder // may be nil
-	all      bool
 	troubles *troubles
 }
 
@@ -153,7 +146,7 @@ func (s signaller) RecordIncoming(ctx context.Context, msg gethrpc.RecordedMsg) 
 // apply recodes an error, and returns the status that it asks for, or 0.
 func (s signaller) apply(by carriage, method string, failure *gethrpc.JsonError) (status int) {
 	kind := retryKind(failure)
-	signal := signalOf(kind, method, by, s.all)
+	signal := signalOf(kind, method, by)
 	if signal.recode {
 		failure.Data = &client.ErrorData{Kind: kind, Code: failure.Code}
 		failure.Code = client.CodeRate

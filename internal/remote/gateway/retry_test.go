@@ -54,44 +54,42 @@ func TestHowTryAgainIsSent(t *testing.T) {
 		calledAway = call("eth_estimateGas", string(*encoded(touchesWant)))
 		send       = call("eth_sendRawTransaction", `"0x01"`)
 	)
-	for i, all := range []bool{false, true} {
-		w := newWorld(t, func(c *Config) { c.SignalRetries = all })
-		w.locked(func() { w.answer = &synccall.Answer{Refused: synccall.ErrChainAway} })
-		w.set("eth_getBalance", status(http.StatusTooManyRequests))
-		w.set("eth_getProof", status(http.StatusForbidden))
-		w.set("eth_getStorageAt", errors.New("missing trie node"))
-		for _, method := range []string{"eth_getLogs", "eth_createAccessList", "eth_sendRawTransaction"} {
-			w.set(method, status(http.StatusBadGateway))
-		}
-		for request, want := range map[string][2]string{
-			busy:       {"200 -38106", "429 -38106"},
-			down:       {"200 -38106", "503 -38106"},
-			calledAway: {"200 -32000", "429 -32000"},
-			untold:     {"429 -38105", "429 -38105"},
-			send:       {"200 -38106", "200 -38106"},
-
-			call("eth_getProof", ""):     {"200 -38106", "200 -38106"},
-			call("eth_getStorageAt", ""): {"200 -32000", "200 -32000"},
-
-			batch(down, untold): {"200 -38106", "429 -32005"},
-			batch(untold):       {"200 -32005", "429 -32005"},
-			batch(down, send):   {"200 -38106", "200 -32005"},
-			batch(send, down):   {"200 -38106", "200 -38106"},
-			batch(down, call(filterChanges, `"0x1"`)):                       {"200 -38106", "200 -32005"},
-			batch(`{"jsonrpc":"2.0","method":"eth_getLogs"}`, `{}`, `null`): {"200 -32600", "200 -32600"},
-		} {
-			assert.Equal(t, want[i], w.outcome(request), "%s, with the setting: %t", request, all)
-		}
-
-		socket := w.socket()
-		defer socket.Close()
-		var failure *gethrpc.JsonError
-		require.ErrorAs(t, socket.Call(nil, "eth_getLogs"), &failure)
-		require.Equal(t, []int{client.CodeUnavailable, client.CodeRate}[i], failure.Code)
-		require.ErrorAs(t, socket.Call(nil, "eth_call", object{}), &failure)
-		require.Equal(t, client.CodeRate, failure.Code)
-		require.Equal(t, object{"kind": "unknown", "code": float64(client.CodeBusy)}, failure.Data)
+	w := newWorld(t)
+	w.locked(func() { w.answer = &synccall.Answer{Refused: synccall.ErrChainAway} })
+	w.set("eth_getBalance", status(http.StatusTooManyRequests))
+	w.set("eth_getProof", status(http.StatusForbidden))
+	w.set("eth_getStorageAt", errors.New("missing trie node"))
+	for _, method := range []string{"eth_getLogs", "eth_createAccessList", "eth_sendRawTransaction"} {
+		w.set(method, status(http.StatusBadGateway))
 	}
+	for request, want := range map[string]string{
+		busy:       "429 -38106",
+		down:       "503 -38106",
+		calledAway: "429 -32000",
+		untold:     "429 -38105",
+		send:       "200 -38106",
+
+		call("eth_getProof", ""):     "200 -38106",
+		call("eth_getStorageAt", ""): "200 -32000",
+
+		batch(down, untold): "429 -32005",
+		batch(untold):       "429 -32005",
+		batch(down, send):   "200 -32005",
+		batch(send, down):   "200 -38106",
+		batch(down, call(filterChanges, `"0x1"`)):                       "200 -32005",
+		batch(`{"jsonrpc":"2.0","method":"eth_getLogs"}`, `{}`, `null`): "200 -32600",
+	} {
+		assert.Equal(t, want, w.outcome(request), request)
+	}
+
+	socket := w.socket()
+	defer socket.Close()
+	var failure *gethrpc.JsonError
+	require.ErrorAs(t, socket.Call(nil, "eth_getLogs"), &failure)
+	require.Equal(t, client.CodeRate, failure.Code)
+	require.ErrorAs(t, socket.Call(nil, "eth_call", object{}), &failure)
+	require.Equal(t, client.CodeRate, failure.Code)
+	require.Equal(t, object{"kind": "unknown", "code": float64(client.CodeBusy)}, failure.Data)
 }
 
 func TestSendOutlastsARefusal(t *testing.T) {

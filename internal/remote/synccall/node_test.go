@@ -373,7 +373,7 @@ func (n *node) restart() {
 	gateways := must(gateway.New(gateway.Config{
 		Clients:   map[sequence.ChainID]*gateway.Client{home: client, there.ID: must(gateway.Dial(there.wires.public))},
 		Sequencer: sometimesBusy{n.api, &n.busy}, GoingTip: n.quotes.GoingTip, Pool: pool, Tips: n.runner.Tips, Prices: n.runner.Prices, Subsidy: n.subsidy,
-		Sets: n.exec.Sets(), Cadences: n.exec.Cadences(), FeeCap: 1, ListTime: time.Hour, Clock: n.clock, Log: quiet, SignalRetries: true, Head: n.runner.Head,
+		Sets: n.exec.Sets(), Cadences: n.exec.Cadences(), FeeCap: 1, ListTime: time.Hour, Clock: n.clock, Log: quiet, Head: n.runner.Head,
 		Engines: map[sequence.ChainID]engine.Engine{home: n.rollups[chainA].watched.Engine, there.ID: there.watched.Engine},
 		Rollups: map[sequence.ChainID]*oprollup.Config{home: n.rollups[chainA].Rollup, there.ID: there.Rollup}, Rules: stock.ChainConfig,
 		Behind: func() string { return map[bool]string{true: "it is behind the set"}[n.behind.Load()] },

@@ -16,19 +16,6 @@ func (r *run) gatewaySettings(s *settings) {
 		}
 	}
 	s.list(flags.Gateway.Name, clients)
-	if r.signalsRetries() {
-		s.set(flags.GatewaySignalRetries.Name, true)
-	}
-}
-
-// signalsRetries is false for a gateway that an earlier release has set up: its users' programs may go by its errors.
-func (r *run) signalsRetries() bool {
-	for _, text := range r.last.Files {
-		if strings.Contains(text, flags.Gateway.EnvVars[0]+"=") {
-			return strings.Contains(text, flags.GatewaySignalRetries.EnvVars[0])
-		}
-	}
-	return true
 }
 
 func (r *run) warnOfGateway() {
