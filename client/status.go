@@ -46,7 +46,7 @@ type FaultProofs struct {
 	Checked bool `json:"checked"`
 	// Challenger is false if the node serves none. Its history of safe heads is then not checked.
 	Challenger bool `json:"challenger"`
-	// Strict says that findings make the node unhealthy.
+	// Strict is always true: findings make the node unhealthy. Only older nodes say otherwise.
 	Strict   bool           `json:"strict"`
 	Findings []ProofFinding `json:"findings"`
 }

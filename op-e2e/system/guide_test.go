@@ -31,7 +31,6 @@ type guideStep struct {
 const keepClient = "With the client that the chain has"
 
 var (
-	stepStrict         = guideStep{"Our op-node's flags", 0}
 	stepReadMessages   = guideStep{"Reading the messages", 0}
 	stepReadHistory    = guideStep{keepClient, 0}
 	stepCheckConfig    = guideStep{keepClient, 1}
@@ -80,7 +79,7 @@ func readGuide(t *testing.T) map[guideStep]string {
 		at.index++
 	}
 	tested := map[guideStep]bool{{"Rehearse it", 0}: true}
-	for _, step := range append(rehearsed(t), stepStrict, stepFallBack, stepLagoon, stepLeaveSet) {
+	for _, step := range append(rehearsed(t), stepFallBack, stepLagoon, stepLeaveSet) {
 		tested[step] = true
 	}
 	require.ElementsMatch(t, slices.Collect(maps.Keys(tested)), slices.Collect(maps.Keys(steps)), "a test runs each block of the guide")
@@ -190,7 +189,7 @@ func (w *workplace) say(what string) {
 }
 
 func (w *workplace) command(ctx context.Context, script string, vars shellVars) *exec.Cmd {
-	cmd := exec.CommandContext(ctx, "bash", "-c", w.steps[stepStrict]+script)
+	cmd := exec.CommandContext(ctx, "bash", "-c", script)
 	cmd.Dir, cmd.WaitDelay = w.dir, time.Second
 	cmd.Env = append(os.Environ(), "PATH="+w.path("bin")+":"+os.Getenv("PATH"))
 	for name, value := range vars {

@@ -69,21 +69,14 @@ func TestStepsLeftOut(t *testing.T) {
 	s.startOld(chainA)
 	s.witness(known, old, s.setAnchor(chainA))
 
-	s.say("a migration without the history, with the settings of an earlier release")
-	lenient := vars.with("FLAGS", vars["FLAGS"]+" --shared-sequencer.fault-proofs.strict=false")
-	require.Regexp(t, `^warning +chain 901: .* lacks the safe heads`, s.follow(stepCheckConfig, lenient))
+	s.say("a migration without the history")
 	require.Regexp(t, `^error +chain 901: .* lacks the safe heads`, s.refused(stepCheckConfig, vars))
 	require.NotContains(t, s.follow(stepCheckConfig, vars.with("FLAGS", vars["FLAGS"]+" --shared-sequencer.fault-proofs.no-challenger")), "safe heads")
 	s.stop(oldNode(chainA))
-	first.startNode(stepStart, lenient)
+	first.startNode(stepStart, vars.with("FLAGS", vars["FLAGS"]+" --shared-sequencer.fault-proofs.strict=false")) // which excuses nothing
 	first.feedBatchers()
-	first.reports("warning  chain 901: a challenger cannot rely on this node")
-	first.healthy()
-	require.Contains(t, must.Get(s.get(localURL(s.port(first.name, "metrics"))+"/metrics")), `op_shared_sequencer_fault_proofs_at_risk{chain_id="901",kind="history"} 1`)
-
-	s.say("with the guide's settings")
-	first.startNode(stepStart, vars)
 	require.Error(t, first.reports("read-safe-heads"))
+	require.Contains(t, must.Get(s.get(localURL(s.port(first.name, "metrics"))+"/metrics")), `op_shared_sequencer_fault_proofs_at_risk{chain_id="901",kind="history"} 1`)
 	s.until("readiness", func() (bool, error) {
 		_, err := s.get(first.sharedURL() + "/readyz/901")
 		return true, err

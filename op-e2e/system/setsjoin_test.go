@@ -40,9 +40,6 @@ func (m *machine) hosts(chains ...uint64) {
 // runs starts or replaces the machine's op-node.
 func (m *machine) runs(program, flags string) {
 	m.t.Helper()
-	if program != oneSetNode {
-		flags += " --shared-sequencer.fault-proofs.strict"
-	}
 	m.start(m.name, program+" "+m.vars(chainA)["FLAGS"]+" "+flags)
 	m.awaitAnswer(m.sharedURL(), "sharedseq_status")
 }

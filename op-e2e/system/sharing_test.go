@@ -81,7 +81,6 @@ func TestChecksAroundSharedContracts(t *testing.T) {
 	named := vars.with("FLAGS", vars["FLAGS"]+" --shared-sequencer.fault-proofs.kona-rpc=901="+first.clientURL(chainA))
 	if s.reth == "" {
 		require.Regexp(t, "^error +"+fault, s.refused(stepCheckContracts, named))
-		require.Regexp(t, "^warning +"+fault, s.follow(stepCheckContracts, named.with("FLAGS", named["FLAGS"]+" --shared-sequencer.fault-proofs.strict=false")))
 		first.startNode(stepStart, named)
 		first.feedBatchers()
 		require.Error(t, first.reports(fault))

@@ -221,7 +221,7 @@ func (w *proofsWatch) unchecked() []string {
 
 func (w *proofsWatch) status() *client.FaultProofs {
 	findings, checked := w.latest.Findings()
-	out := &client.FaultProofs{Strict: w.cfg.FaultProofs.Strict, Challenger: !w.cfg.FaultProofs.NoChallenger, Checked: checked, Findings: []client.ProofFinding{}}
+	out := &client.FaultProofs{Strict: true, Challenger: !w.cfg.FaultProofs.NoChallenger, Checked: checked, Findings: []client.ProofFinding{}}
 	for _, f := range slices.Concat(findings, w.clients.Load().Findings) {
 		public := client.ProofFinding{Kind: string(f.Kind), Text: redact.URLs(f.Text)}
 		for _, id := range f.Chains {

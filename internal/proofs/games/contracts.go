@@ -88,12 +88,15 @@ func (f *Factory) Route(joint []uint64) (string, error) {
 	outside := func(c Chain) bool { return !slices.Contains(joint, c.ID) }
 	switch {
 	case len(f.Chains) == 1:
-		return fmt.Sprint("/", f.Chains[0].ID), nil
+		return ChainRoute(f.Chains[0].ID), nil
 	case len(f.Chains) == len(joint) && !slices.ContainsFunc(f.Chains, outside):
 		return SetRoute(joint[0]), nil
 	}
 	return "", fmt.Errorf("%s share the factory %s, and this node's super roots cover the chains %v: give op-node a dependency set that has only these chains", Names(f.Chains), f.Address, joint)
 }
+
+// ChainRoute is the path below a node's RPC that serves one chain.
+func ChainRoute(chain uint64) string { return fmt.Sprint("/", chain) }
 
 // SetRoute is the path below a node's RPC that serves the super roots of a chain's dependency set.
 func SetRoute(chain uint64) string { return fmt.Sprint("/sets/", chain) }
@@ -113,6 +116,22 @@ func (f *Factory) RootAt(ctx context.Context, call func(ctx context.Context, res
 		return common.Hash{}, fmt.Errorf("its blocks are safe only up to %d", super.CurrentSafeTimestamp)
 	}
 	return common.Hash(super.Data.SuperRoot), nil
+}
+
+// Part returns the factory as one of its chains sees it: the anchor is that chain's output root, at a block number.
+// A super root that no game has claimed has no known parts, which is ErrNoAnswer.
+func (f *Factory) Part(ctx context.Context, l1 ethereum.ContractCaller, c Chain) (*Factory, error) {
+	part := &Factory{Address: f.Address, Chains: []Chain{c}, Type: gametypes.CannonGameType, Anchor: f.Anchor, At: f.Block(c, f.At)}
+	if !f.Super() {
+		return part, nil
+	}
+	r := &reader{ctx: ctx, l1: l1}
+	game := r.address(c.Registry, "anchorGame()")
+	var at uint64
+	r.call(game, "l2SequenceNumber()", "uint64", nil, &at) // the anchor may have moved since f was read
+	r.call(game, "rootClaimByChainId(uint256)", "bytes32", []any{new(big.Int).SetUint64(c.ID)}, &part.Anchor)
+	part.At = f.Block(c, at)
+	return part, r.err
 }
 
 // Names returns "chain 901", or "chains 901, 902".

@@ -74,7 +74,9 @@ func (c *Checker) CheckClients(ctx context.Context, factories []*games.Factory, 
 }
 
 // playsGames says whether a challenger of this node runs a fault-proof program for the factory's respected games.
-func (c *Checker) playsGames(f *games.Factory) bool { return c.Node != nil && !f.Type.IsPermissioned() }
+func (c *Checker) playsGames(f *games.Factory) bool {
+	return !c.NoChallenger && !f.Type.IsPermissioned()
+}
 
 func (r *Report) unnamed(role Role, chains []games.Chain, remark string) {
 	r.unchecked(chains, "whether any client can %s: name it with op-node's --%s (%s)%s", role.task, role.Flag, clientsManual, remark)

@@ -77,7 +77,9 @@ type Checker struct {
 	Chains []Hosted
 	// Supernodes have each of the chains once.
 	Supernodes []Supernode
-	Node       Node // nil: it serves no challenger
+	Node       Node
+	// NoChallenger says that the node serves none, and so needs no history of safe heads.
+	NoChallenger bool
 	// Named are the clients that the operator has named, by role and chain.
 	Named map[Role]map[uint64]Client
 	// ShownAtOnce says that the report is not kept for later. Only such a report advises opcm.migrate: the call may be
@@ -146,8 +148,8 @@ func (c *Checker) Check(ctx context.Context) *Report {
 		switch {
 		case err == nil:
 			chains = append(chains, chain)
-		case c.Node == nil && !hosted.hasNeighbours(): // the node does not depend on its contracts, which may be from before fault proofs
-			r.unchecked([]games.Chain{chain}, "its fault proofs and withdrawals (%s): if it has fault proofs, check L1 and the portal's address", err)
+		case errors.Is(err, games.ErrNoAnswer) && c.NoChallenger && !hosted.hasNeighbours(): // its contracts are from before fault proofs
+			r.unchecked([]games.Chain{chain}, "its fault proofs and withdrawals (%s): if it has fault proofs, check the portal's address", err)
 		default:
 			r.unknown(err, chain)
 		}
@@ -164,7 +166,9 @@ func (c *Checker) Check(ctx context.Context) *Report {
 		r.Factories = append(r.Factories, f)
 		c.checkVersions(ctx, r, f)
 		c.nameUnseen(r, f)
-		if c.Node != nil && c.checkHistory(ctx, r, f) {
+		if c.NoChallenger {
+			c.checkBlocks(ctx, r, f)
+		} else if c.checkHistory(ctx, r, f) {
 			c.checkAnchor(ctx, r, f, len(chains) == len(c.Chains))
 		}
 	}
@@ -319,5 +323,31 @@ func (c *Checker) checkAnchor(ctx context.Context, r *Report, f *games.Factory, 
 			"Give it all the chains of that factory, and compare their blocks with another node (docs/runbook.md#faultproofsatrisk)", f.Address, f.At, f.Anchor, root)
 	case f.Known():
 		r.verified(f.Chains, "a challenger can rely on this node for the safe heads and the anchor of the factory %s, once it has synced", f.Address)
+	}
+}
+
+// checkBlocks compares the anchor with each chain's own block. Unlike a super root, that takes neither safe heads nor the
+// factory's other chains. A node without a challenger need not keep so old a block.
+func (c *Checker) checkBlocks(ctx context.Context, r *Report, f *games.Factory) {
+	if !f.Anchored() || !f.Known() {
+		return
+	}
+	for _, chain := range f.Chains {
+		part, err := f.Part(ctx, c.L1, chain)
+		if err != nil && !errors.Is(err, games.ErrNoAnswer) {
+			r.unknown(err, chain)
+			continue
+		}
+		var root common.Hash
+		if err == nil {
+			root, err = c.Node.Root(ctx, part, games.ChainRoute(chain.ID))
+		}
+		switch {
+		case err != nil:
+			r.unchecked([]games.Chain{chain}, "whether the anchor of the factory %s is a root of this node's blocks (%s): see status at a node that serves a challenger", f.Address, err)
+		case root != part.Anchor:
+			r.add(Anchor, part.Chains, "the anchor of the factory %s has the root %s for block %d, and this node has %s: a false root has won, or this node is on a fork. "+
+				"Compare that block with another node (docs/runbook.md#faultproofsatrisk)", f.Address, part.Anchor, part.At, root)
+		}
 	}
 }

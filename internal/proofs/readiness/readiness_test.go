@@ -96,6 +96,17 @@ func (w *world) inOneSet() *world {
 	return w
 }
 
+// withoutChallenger also has a game make the anchors, so that they have known parts.
+func (w *world) withoutChallenger() *world {
+	w.NoChallenger = true
+	for _, at := range []common.Address{a, b, c} {
+		w.set(at, "anchorGame()", "address", game)
+	}
+	w.set(game, "l2SequenceNumber()", "uint64", uint64(1200))
+	w.set(game, "rootClaimByChainId(uint256)", "bytes32", anchor)
+	return w
+}
+
 func (w *world) CallContract(_ context.Context, call ethereum.CallMsg, _ *big.Int) ([]byte, error) {
 	if w.refuses != nil && w.refuses() {
 		return nil, errBusy
@@ -157,13 +168,20 @@ func TestFindings(t *testing.T) {
 			w.gaps = safedb.Gaps{{To: 500}}
 			w.set(a, "getAnchorRoot()", "bytes32,uint64", games.Placeholder, uint64(0))
 		}},
-		"no challenger":             {change: func(w *world) { w.Node, w.gaps = nil, safedb.Gaps{{To: 500}} }},
+		"no challenger":                       {change: func(w *world) { w.withoutChallenger().gaps = safedb.Gaps{{To: 500}} }},
+		"nor the factory's other chains":      {change: func(w *world) { w.withoutChallenger().use(a, b) }},
+		"but L1 must answer":                  {func(w *world) { w.withoutChallenger().l1Err = errBusy }, Unknown, "on L1: try again"},
+		"and its blocks must be the anchor's": {func(w *world) { w.withoutChallenger().root[0]++ }, Anchor, "for block 100, and this node has 0x08"},
+		"also an output root's": {func(w *world) {
+			w.withoutChallenger().set(a, "respectedGameType()", "uint32", uint32(8))
+			w.root[0]++
+		}, Anchor, "for block 1200, and this node has 0x08"},
 		"another root":              {func(w *world) { w.root[0]++ }, Anchor, "this node has 0x08"},
 		"no root":                   {func(w *world) { w.rootErr = errors.New("pruned") }, Unknown, "skips every game: pruned"},
 		"a factory of some chains":  {func(w *world) { w.use(a, b) }, Anchor, "cover the chains [1 2 3]"},
 		"L1 fails":                  {func(w *world) { w.l1Err = errors.New("429") }, Unknown, "on L1: 429"},
 		"own contracts":             {func(w *world) { w.inOneSet() }, Contracts, advice},
-		"also without a challenger": {func(w *world) { w.inOneSet().Node = nil }, Contracts, advice},
+		"also without a challenger": {func(w *world) { w.inOneSet().withoutChallenger() }, Contracts, advice},
 		"a part of the set":         {func(w *world) { w.inOneSet(); w.Chains = w.Chains[:2] }, Contracts, "a node that has them all"},
 		"a later chain":             {func(w *world) { w.inOneSet().use(a, b) }, Contracts, "chains 1, 2 already went through"},
 		"migrated with strangers":   {func(w *world) { w.inOneSet().set(c, "isFeatureEnabled(bytes32)", "bool", true) }, Contracts, "chain 3 already went through"},

@@ -3,23 +3,23 @@ package commands
 import (
 	"os"
 	"path/filepath"
-	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 )
 
-func TestOnlyNewSettingsAreStrict(t *testing.T) {
-	const strict = "OP_NODE_SHARED_SEQUENCER_FAULT_PROOFS_STRICT"
+func TestInitDropsTheStrictFlagOfAnEarlierRelease(t *testing.T) {
+	const strict, next = "OP_NODE_SHARED_SEQUENCER_FAULT_PROOFS_STRICT", "OP_NODE_SHARED_SEQUENCER_FAULT_PROOFS_NO_CHALLENGER"
 	dir := t.TempDir()
-	initIn(t, dir).ok(t)
-	initIn(t, dir, "--force").ok(t)
-	require.Equal(t, "true", accepted(t, dir)[strict])
+	initIn(t, dir, "--no-challenger").ok(t)
+	require.NotContains(t, accepted(t, dir), strict)
 
-	for _, name := range []string{"op-node.env", "init.json"} { // as an earlier release wrote them
-		text := regexp.MustCompile(strict+`=true(\n|\\n)`).ReplaceAllString(content(t, dir, name), "")
+	for name, newline := range map[string]string{"op-node.env": "\n", "init.json": `\n`} { // as that release wrote them
+		text := strings.Replace(content(t, dir, name), next, strict+"=true"+newline+next, 1)
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 	}
+	require.Contains(t, accepted(t, dir), strict)
 	initIn(t, dir, "--force").ok(t)
 	require.NotContains(t, accepted(t, dir), strict)
 }

@@ -56,7 +56,7 @@ type Overview struct {
 	Registry *client.Registry `json:"registry,omitempty"`
 	// Ordering is that of sharedseq_status. It is absent if the operator runs an earlier release.
 	Ordering *client.Ordering `json:"ordering,omitempty"`
-	// FaultProofs is that of sharedseq_status. Its findings are among the problems only if it is strict.
+	// FaultProofs is that of sharedseq_status. Its findings are among the problems.
 	FaultProofs *client.FaultProofs `json:"faultProofs,omitempty"`
 	// DependencySets are those of sharedseq_status.
 	DependencySets []client.DependencySet `json:"dependencySets,omitempty"`

@@ -22,7 +22,6 @@ func styled(mark func(string) string, text string) string {
 // Write writes the overview for people.
 func (o *Overview) Write(out io.Writer, s Style) error {
 	var b strings.Builder
-	o.warnOfFaultProofs(&b, s)
 	o.writeHealth(&b, s)
 	o.writeUnchecked(&b, s)
 	o.writeSlots(&b)

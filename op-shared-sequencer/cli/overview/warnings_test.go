@@ -13,10 +13,8 @@ func TestWhatOnlyWarns(t *testing.T) {
 	gap := []client.ProofFinding{{Text: "a gap"}}
 	for want, o := range map[string]Overview{
 		"healthy\nwarning  it expires":    {Troubles: []Trouble{{Kind: "certificate", Reason: "it expires"}}},
-		"warning  a gap\nhealthy":         {FaultProofs: &client.FaultProofs{Checked: true, Findings: gap}},
-		"degraded\n  a gap":               {FaultProofs: &client.FaultProofs{Checked: true, Strict: true, Findings: gap}, Failsafe: true},
-		"degraded\n  it is not known yet": {FaultProofs: &client.FaultProofs{Strict: true}},
-		"healthy\nnot checked: fault":     {FaultProofs: &client.FaultProofs{}},
+		"degraded\n  a gap":               {FaultProofs: &client.FaultProofs{Checked: true, Findings: gap}}, // of an older node that is not strict
+		"degraded\n  it is not known yet": {FaultProofs: &client.FaultProofs{}},
 		"healthy\nslot":                   {FaultProofs: &client.FaultProofs{Checked: true}},
 	} {
 		o.Chains = []Chain{{Ready: true}}

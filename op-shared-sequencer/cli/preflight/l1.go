@@ -68,7 +68,7 @@ func (c *checker) beacons(ctx context.Context, cfg *config.Config) {
 		case fault == endpoints.Away: // earlier releases passed a single one without asking, and scripts rely on the exit code
 			c.unchecked("%s: whether it is L1's, as it %s: check its URL, since op-node reads batches from it", name, fault)
 		default:
-			c.proofRisk(cfg, "%s: it %s, so op-node cannot read batches in blobs", name, fault)
+			c.proofRisk("%s: it %s, so op-node cannot read batches in blobs", name, fault)
 		}
 	}
 }

@@ -19,9 +19,9 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
-// proofRisk adds a danger to a chain's money. Those come first, and are mistakes only for a node that is strict.
-func (c *checker) proofRisk(cfg *config.Config, format string, args ...any) {
-	c.add(Finding{Warning: !cfg.FaultProofs.Strict, Starts: true}, format, args...)
+// proofRisk adds a danger to a chain's money. Those come first. op-node starts all the same, since a running node is part of the way out.
+func (c *checker) proofRisk(format string, args ...any) {
+	c.add(Finding{Starts: true}, format, args...)
 	last := len(c.found) - 1
 	c.found = slices.Insert(c.found[:last], c.proofRisks, c.found[last])
 	c.proofRisks++
@@ -42,14 +42,14 @@ func (c *checker) faultProofs(ctx context.Context, cfg *config.Config) {
 	if len(c.unread) > 0 { // as with any finding, no factory is vouched for
 		report.Verified = nil
 	}
-	c.proofReport(cfg, report)
-	c.proofReport(cfg, proofs.CheckClients(ctx, report.Factories, c.ownClients(cfg), c.opts.Timeout))
+	c.proofReport(report)
+	c.proofReport(proofs.CheckClients(ctx, report.Factories, c.ownClients(cfg), c.opts.Timeout))
 }
 
-func (c *checker) proofReport(cfg *config.Config, report *readiness.Report) {
+func (c *checker) proofReport(report *readiness.Report) {
 	for _, f := range report.Findings {
 		if f.Kind != readiness.Sets { // those are found offline too
-			c.proofRisk(cfg, "%s", f.Text)
+			c.proofRisk("%s", f.Text)
 		}
 	}
 	for _, text := range report.Verified {
@@ -83,9 +83,9 @@ func (c *checker) oldHistory(ctx context.Context, cfg *config.Config, chain *rol
 	c.historyKeepsUp(ctx, cfg, id)
 	switch block, lacks, err := safeheads.ChainDir(c.dataDir, id).Lacking(ctx, old.URL, chain); {
 	case err != nil:
-		c.proofRisk(cfg, "chain %d: it is not known whether the old op-node has this node's safe heads: %s", id, err)
+		c.proofRisk("chain %d: it is not known whether the old op-node has this node's safe heads: %s", id, err)
 	case lacks:
-		c.proofRisk(cfg, "chain %d: the old op-node names too late an L1 block for block %d, so its challenger attacks honest proposals: "+
+		c.proofRisk("chain %d: the old op-node names too late an L1 block for block %d, so its challenger attacks honest proposals: "+
 			"stop it, and run op-node write-safe-heads --to %[1]d=<its SafeDB>", id, block)
 	}
 }

@@ -23,7 +23,7 @@ func (c *checker) dependencySets(cfg *config.Config) {
 	c.layout = layout
 	for _, p := range layout.Places {
 		if err := layout.Mixed(p); err != nil {
-			c.proofRisk(cfg, "%s", err)
+			c.proofRisk("%s", err)
 		}
 		if len(layout.Places) > 1 {
 			c.describe(p.Set)

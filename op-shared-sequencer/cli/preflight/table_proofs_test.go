@@ -14,14 +14,14 @@ func init() {
 		"--shared-sequencer.fault-proofs.withdrawals-rpc: chain 5 is not":      func(s *setup) { s.with(".fault-proofs.withdrawals-rpc=5=http://localhost") },
 
 		"not checked: chains 10, 130: whether any client can prove withdrawals": func(s *setup) { s.withGames() },
-		"warning: chain 10: the client of .* cannot serve kona-host": func(s *setup) {
+		"chain 10: the client of .* cannot serve kona-host": func(s *setup) {
 			s.withGames().with(".fault-proofs.kona-rpc=10=" + s.serve(enginetest.Answers{"eth_chainId": `"0xa"`}))
 		},
 		"chain 10: the client of .* cannot prove withdrawals": func(s *setup) {
-			s.withGames().with(".fault-proofs.strict", ".fault-proofs.withdrawals-rpc=10="+s.serve(enginetest.Answers{"eth_chainId": `"0x5"`}))
+			s.withGames().with(".fault-proofs.withdrawals-rpc=10=" + s.serve(enginetest.Answers{"eth_chainId": `"0x5"`}))
 		},
 		"not checked: chain 10: whether the client of .* can prove withdrawals .*busy": func(s *setup) {
-			s.withGames().with(".fault-proofs.strict", ".fault-proofs.withdrawals-rpc=10="+s.serve(enginetest.Answers{"eth_chainId": refusal}))
+			s.withGames().with(".fault-proofs.withdrawals-rpc=10=" + s.serve(enginetest.Answers{"eth_chainId": refusal}))
 		},
 	})
 }

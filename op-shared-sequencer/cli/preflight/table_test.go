@@ -219,7 +219,7 @@ var table = map[string]func(*setup){
 	"not checked: L1 does not tell its upgrades": func(s *setup) { s.online("--l1=" + s.serve(enginetest.Answers{"eth_chainId": `"0x1"`})) },
 	"not checked: --l1.beacon: whether it is":    func(s *setup) { s.online() },
 	"--l1.beacon: URL 2: it does not answer":     func(s *setup) { s.online("--l1.beacon=" + s.answering("{}") + "," + s.answering("")) },
-	"warning: --l1.beacon: it serves another":    func(s *setup) { s.online("--l1.beacon=" + s.answering(`{"data":{"DEPOSIT_CHAIN_ID":"5"}}`)) },
+	"--l1.beacon: it serves another":             func(s *setup) { s.online("--l1.beacon=" + s.answering(`{"data":{"DEPOSIT_CHAIN_ID":"5"}}`)) },
 
 	// The clients.
 	"engine of chain 10 at":                                     func(s *setup) { s.online() },

@@ -1,24 +1,11 @@
 package setup
 
-import (
-	"strings"
-
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
-)
+import "github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
 
 // provenBlocks are those whose proofs an op-geth keeps with KeepProofs: 30 days at one a second.
 const provenBlocks = 30 * 24 * 60 * 60
 
-// strict says whether findings about fault proofs fail status. Settings of an earlier release stay without it, since
-// rolling upgrades wait for that command.
-func (r *run) strict() bool {
-	return !exists(r.config(nodeFile)) || strings.Contains(r.last.Files[nodeFile], r.nodeVariable(flags.ProofsStrict.Name))
-}
-
 func (r *run) proofSettings(s *settings) {
-	if r.strict() {
-		s.set(flags.ProofsStrict.Name, true)
-	}
 	if r.NoChallenger || r.isSentry() {
 		s.set(flags.NoChallenger.Name, true)
 	}
