@@ -46,6 +46,9 @@ func reference(t *testing.T, all []cli.Flag) string {
 	fmt.Fprintf(&b, "| `--%s…` | default | meaning |\n|---|---|---|\n", prefix)
 	cell := strings.NewReplacer("|", `\|`, "<", "&lt;", "\n", " ")
 	for _, f := range all {
+		if !f.(cli.VisibleFlag).IsVisible() {
+			continue
+		}
 		var names, variables []string
 		for _, full := range f.Names() {
 			name, ok := strings.CutPrefix(full, prefix)
