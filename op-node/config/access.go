@@ -15,7 +15,7 @@ import (
 
 // Access protects op-node's ports. The zero value leaves them as upstream has them.
 type Access struct {
-	// JWT is the secret of those who administer by the rollup RPC. nil: everybody may.
+	// JWT is the secret of those who administer by the rollup RPC. nil: programs on this machine may.
 	JWT *[32]byte
 	// CertFile and KeyFile are for TLS. Empty: there is none.
 	CertFile, KeyFile string
@@ -61,9 +61,10 @@ func parseRanges(values []string) (ranges []netip.Prefix, _ error) {
 	return ranges, nil
 }
 
-// OpenAdministration explains that everybody may administer. It is empty if that is not so.
+// OpenAdministration explains that everybody may administer, as at upstream's op-supernode, whose op-conductor sends no token.
+// It is empty if that is not so.
 func (c *Config) OpenAdministration() string {
-	if !c.Host.RPCConfig.EnableAdmin || c.Access.JWT != nil {
+	if !c.Host.RPCConfig.EnableAdmin || c.Access.JWT != nil || c.SharedSequencer.Enabled {
 		return ""
 	}
 	return fmt.Sprintf("whoever reaches port %d on %s can stop chains with admin_*: set --%s to a file with a secret, such as the admin.jwt of op-shared-sequencer init",

@@ -28,6 +28,12 @@ var (
 		Value:    8574,
 		Category: Category,
 	}
+	BatcherAllow = &cli.StringSliceFlag{
+		Name:     "shared-sequencer.batcher.allow",
+		Usage:    "IP addresses or CIDR ranges of the op-batchers on other machines, which may throttle chains. Give <chainID>=<range> for the batcher of one chain.",
+		EnvVars:  env("BATCHER_ALLOW"),
+		Category: Category,
+	}
 	StopDelay = &cli.DurationFlag{
 		Name:     "shared-sequencer.rpc.stop-delay",
 		Usage:    "How long op-node goes on serving after SIGTERM while /readyz fails, so that load balancers notice. At most 50s.",

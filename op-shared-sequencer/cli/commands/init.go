@@ -36,6 +36,7 @@ func (a *app) initCommand() *cli.Command {
 			&cli.StringSliceFlag{Name: "da-server", Usage: "DA server of a chain with Alt-DA, as <chain>=<URL>. op-node reads the chain's batches there, and its op-batcher writes them."},
 			&cli.Uint64Flag{Name: "port-offset", Usage: "Added to every default port. Use 100, 200, … for further operators on one machine."},
 			&cli.StringSliceFlag{Name: "listen", Usage: "Moves or enables a listener, as <name>=<IP address>:<port>, or with one of the two. Names: " + strings.Join(setup.ListenerNames(), ", ") + "."},
+			&cli.StringSliceFlag{Name: "batcher-allow", Usage: "IP address or CIDR range of an op-batcher on another machine, which may then throttle chains. Give <chain>=<range> for the batcher of one chain."},
 			&cli.BoolFlag{Name: "gateway", Usage: "Serve the chains' Ethereum RPCs at /eth/<chain ID> of the sharedseq RPC."},
 			&cli.BoolFlag{Name: "keep-proofs", Usage: "Have the clients keep weeks of old states, with which users prove withdrawals and op-challenger finishes games."},
 			&cli.BoolFlag{Name: "no-challenger", Usage: "No op-challenger or op-dispute-mon will ask this node, so it needs no history of safe heads."},
@@ -91,6 +92,7 @@ func (a *app) initOperator(c *cli.Context) error {
 	plan.Force = c.Bool("force")
 	plan.Amend = amend
 	plan.TLS = c.StringSlice("tls")
+	plan.BatcherAllow = c.StringSlice("batcher-allow")
 	plan.Gateway = c.Bool("gateway")
 	plan.ForwardTo = c.StringSlice("forward-to")
 	plan.ForwardCA = c.Path("forward-ca")

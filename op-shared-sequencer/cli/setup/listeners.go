@@ -154,16 +154,24 @@ func (s *settings) listen(l, byDefault listener, addrFlag, portFlag string) {
 	}
 }
 
-func (r *run) warnOfOpenPorts() {
-	throttles := batcherRPC
-	if r.at[batcherRPC].ip == "" {
-		throttles = nodeRPC
+// checkBatcherPort refuses a port for other machines' batchers at which none of them could throttle.
+func (r *run) checkBatcherPort() error {
+	if at := r.at[batcherRPC]; at.open() && len(r.BatcherAllow) == 0 {
+		return fmt.Errorf("--listen: %s on %s is for other machines, and none may throttle a chain: expected the address or range of each op-batcher in --batcher-allow", batcherRPC, at.ip)
 	}
-	for _, l := range []struct{ name, risk string }{{throttles, "throttle chains"}, {gethHTTP, "change how blocks are built with miner_*"}} {
-		if at := r.at[l.name]; at.open() {
-			r.warn("%s listens on %s, and callers can %s: restrict it with a firewall", l.name, at.ip, l.risk)
-		}
+	return nil
+}
+
+// checkClientPort refuses an open op-geth that op-batcher would call. That op-geth lacks miner_*, with which strangers
+// could empty its blocks, and op-batcher exits at a client without it.
+func (r *run) checkClientPort() error {
+	if at := r.at[gethHTTP]; at.open() && r.at[batcherRPC].ip == "" {
+		return fmt.Errorf("--listen: %s on %s is open to other machines, so op-batcher cannot throttle there: expected --listen %s too", gethHTTP, at.ip, batcherRPC)
 	}
+	return nil
+}
+
+func (r *run) notePlainPorts() {
 	for _, name := range []string{nodeRPC, adminRPC, batcherRPC, sequencerRPC} {
 		if r.at[name].open() && len(r.TLS) == 0 {
 			r.note("other machines call %s without encryption: --tls adds that", name)

@@ -141,6 +141,7 @@ func (r *run) flags() (s settings) {
 		s.set("no-challenger", true)
 	}
 	s.list("tls", r.TLS)
+	s.list("batcher-allow", r.BatcherAllow)
 	if r.files.has(setFile) {
 		s.set("operators", here+setFile)
 	}

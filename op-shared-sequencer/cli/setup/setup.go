@@ -41,6 +41,8 @@ type Plan struct {
 	SyncChains  string           // those that opt in to synchronous calls, as the parameter lists them
 	Signers     string           // file with references to remote keys, by name
 
+	BatcherAllow []string // who may throttle chains from other machines, each <range> or <chain>=<range>
+
 	KeepProofs   bool // the clients keep old states
 	NoChallenger bool // nobody plays or watches dispute games through this node
 }
@@ -127,7 +129,10 @@ func newRun(ctx context.Context, p Plan) (*run, error) {
 	r := &run{Plan: p, last: last, at: at, nodeFlags: nodeFlags(p.Chains), files: files{}}
 	r.next = record{L1BlockTime: r.l1BlockTime(ctx), Files: map[string]string{}}
 	maps.Copy(r.next.Files, last.Files)
-	r.warnOfOpenPorts()
+	if err := r.checkBatcherPort(); err != nil {
+		return nil, err
+	}
+	r.notePlainPorts()
 	r.warnOfGateway()
 	r.explainProofs()
 	return r, ctx.Err() // Ctrl-C while L1 was awaited
