@@ -28,6 +28,8 @@ type Status struct {
 	Ordering *Ordering `json:"ordering,omitempty"`
 	// FaultProofs says whether they and withdrawals are at risk. Absent from older nodes.
 	FaultProofs *FaultProofs `json:"faultProofs,omitempty"`
+	// MaxSafeLag is the age in seconds above which a cross-safe head makes the node unhealthy, or 0 for none. Absent from older nodes.
+	MaxSafeLag *hexutil.Uint64 `json:"maxSafeLag,omitempty"`
 	// DependencySets have each of the chains once. Absent from older nodes, which have only one.
 	DependencySets []DependencySet `json:"dependencySets,omitempty"`
 }
@@ -49,6 +51,8 @@ type FaultProofs struct {
 	// Strict is always true: findings make the node unhealthy. Only older nodes say otherwise.
 	Strict   bool           `json:"strict"`
 	Findings []ProofFinding `json:"findings"`
+	// Partial says that Findings have only what anybody can read on L1. The node tells the others only to its operator.
+	Partial bool `json:"partial,omitempty"`
 }
 
 // ProofFinding is a danger to some chains' money.
@@ -74,6 +78,8 @@ type ChainStatus struct {
 	Ready   bool           `json:"ready"`
 	Reason  string         `json:"reason,omitempty"` // why it is not ready
 	Head    Block          `json:"head"`
+	// Unready says why /readyz fails for the chain. Absent while it passes, and from older nodes.
+	Unready string `json:"unready,omitempty"`
 	// LastSlot is the last slot the chain took part in.
 	LastSlot hexutil.Uint64 `json:"lastSlot"`
 	// Warnings says what is wrong with a chain that is sequenced nevertheless, such as a gossip key that

@@ -1,6 +1,7 @@
 package system
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/http/httptest"
 	"strings"
@@ -77,6 +78,9 @@ func TestStepsLeftOut(t *testing.T) {
 	first.feedBatchers()
 	require.Error(t, first.reports("read-safe-heads"))
 	require.Contains(t, must.Get(s.get(localURL(s.port(first.name, "metrics"))+"/metrics")), `op_shared_sequencer_fault_proofs_at_risk{chain_id="901",kind="history"} 1`)
+	var public json.RawMessage
+	require.NoError(t, s.call(first.sharedURL(), &public, "sharedseq_status"))
+	require.NotRegexp(t, "false root|safe heads", string(public))
 	s.until("readiness", func() (bool, error) {
 		_, err := s.get(first.sharedURL() + "/readyz/901")
 		return true, err

@@ -17,14 +17,14 @@ const readyLag = 30 * time.Second
 
 const agreementEnded = "consensus is not running"
 
-// health is the answer of /healthz and /readyz.
-type health struct {
+// probe is the answer of /healthz and /readyz.
+type probe struct {
 	Version string            `json:"version"`
 	Problem string            `json:"problem,omitempty"`
 	Chains  map[string]string `json:"chains,omitempty"`
 }
 
-func (h health) write(w http.ResponseWriter) {
+func (h probe) write(w http.ResponseWriter) {
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")
 	if h.Problem != "" {
@@ -35,7 +35,7 @@ func (h health) write(w http.ResponseWriter) {
 
 // serveHealthz fails only for what a restart can mend.
 func (d *drivers) serveHealthz(w http.ResponseWriter, _ *http.Request) {
-	h := health{Version: d.version}
+	h := probe{Version: d.version}
 	d.core.Status() // so that a deadlock fails the probe
 	if d.comet != nil && !d.comet.Status().Running {
 		h.Problem = agreementEnded
@@ -46,19 +46,13 @@ func (d *drivers) serveHealthz(w http.ResponseWriter, _ *http.Request) {
 // serveReadyz says whether users should be sent here: for the chain in the path, or for any. One chain's failure must not
 // take the others off a load balancer.
 func (d *drivers) serveReadyz(w http.ResponseWriter, r *http.Request) {
-	var node string
-	if d.stopping.Load() {
-		node = "it is stopping"
-	} else if d.comet != nil {
-		agreement := d.comet.Status()
-		node = nodeProblem(&agreement, d.behind())
-	}
-	h := health{Version: d.version, Problem: cmp.Or(node, "no chain is ready"), Chains: map[string]string{}}
+	node := d.nodeUnready()
+	h := probe{Version: d.version, Problem: cmp.Or(node, "no chain is ready"), Chains: map[string]string{}}
 	for _, c := range d.core.Status() {
 		if only := r.PathValue("chain"); only != "" && only != c.Chain.String() {
 			continue
 		}
-		problem := cmp.Or(node, d.gatewayProblem(c.Chain), chainProblem(&c, d.clock.Now()))
+		problem := cmp.Or(node, d.chainUnready(&c))
 		h.Chains[c.Chain.String()] = cmp.Or(problem, "ready")
 		if problem == "" {
 			h.Problem = ""
@@ -69,6 +63,23 @@ func (d *drivers) serveReadyz(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	h.write(w)
+}
+
+// nodeUnready says why users should not be sent here for any chain, or "".
+func (d *drivers) nodeUnready() string {
+	switch {
+	case d.stopping.Load():
+		return "it is stopping"
+	case d.comet == nil:
+		return ""
+	}
+	agreement := d.comet.Status()
+	return nodeProblem(&agreement, d.behind())
+}
+
+// chainUnready says why one chain's users should not be sent here, or "".
+func (d *drivers) chainUnready(c *chains.Status) string {
+	return cmp.Or(d.gatewayProblem(c.Chain), chainProblem(c, d.clock.Now()))
 }
 
 // leftBehind says why the set may be far beyond this node's slot, or "". If the whole set is late, nothing expires early.

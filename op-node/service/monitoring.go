@@ -41,6 +41,7 @@ func (s *statusSource) watch(commit string, active func(sequence.ChainID) bool) 
 		Chains: s.core.Status, Bundles: s.bundles.pool.Stats, Ledger: s.records.ledger.Stats, History: s.messages.history, Failsafe: s.messages.executor.Failsafe, FillLead: s.core.FillLead, Troubles: s.troubles.Now,
 		Contradictions: s.records.journal.Recent,
 		FaultProofs:    s.proofs.status,
+		Healthy:        s.healthy,
 		Retention:      s.retentionUsed,
 		Relays:         s.core.Relays,
 		Subsidy:        func(home sequence.ChainID) float64 { return s.bundles.subsidy.At(s.bundles.pool.Slot()).Filled(home) },

@@ -65,6 +65,7 @@ func (s pageSource) Status() statuspage.Status {
 	out := statuspage.Status{Chains: s.core.Status(), Pending: s.bundles.pool.Stats().Pending, Troubles: s.troubles.Now(), Encryption: s.encryption()}
 	out.Ordering = s.rules.ordering()
 	out.DependencySets = s.sets
+	out.Problems = s.pageProblems()
 	r := s.agreement.comet
 	if r == nil {
 		return out

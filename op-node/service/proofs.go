@@ -232,6 +232,15 @@ func (w *proofsWatch) status() *client.FaultProofs {
 	return out
 }
 
+// public returns what strangers get in the place of status and unchecked. Any finding about the node itself would tell them
+// when a false root could win, and so would a verdict that depends on one.
+func (w *proofsWatch) public() (_ *client.FaultProofs, unchecked []string) {
+	out := w.status()
+	out.Partial = true
+	out.Findings = slices.DeleteFunc(out.Findings, func(f client.ProofFinding) bool { return f.Kind != string(readiness.Contracts) })
+	return out, []string{"whether fault proofs can rely on this node, which it tells only its operator: run status with its --node-rpc"}
+}
+
 // runningNode asks the rollup RPC what a challenger would, but past its port, which may need TLS.
 type runningNode struct {
 	hosts  hosts

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -23,10 +24,17 @@ type statusCore interface {
 	Relays() []backlog.Stats
 }
 
+// readyProbe has the reasons of /readyz.
+type readyProbe interface {
+	nodeUnready() string
+	chainUnready(*chains.Status) string
+}
+
 // statusSource reads the other parts for sharedseq_status, the status page and the metrics.
 type statusSource struct {
 	*env
 	core      statusCore
+	probes    readyProbe
 	records   *records
 	messages  *messageCheck
 	bundles   *bundleStore
@@ -41,7 +49,17 @@ type statusSource struct {
 	sets      []client.DependencySet
 }
 
+// Status is for anybody.
 func (s *statusSource) Status(context.Context) (*rpc.Status, error) {
+	return s.status(s.proofs.public()), nil
+}
+
+// wholeStatus is for the operator.
+func (s *statusSource) wholeStatus() *rpc.Status {
+	return s.status(s.proofs.status(), s.proofs.unchecked())
+}
+
+func (s *statusSource) status(proofs *client.FaultProofs, unchecked []string) *rpc.Status {
 	bundles := s.bundles.pool.Stats()
 	out := &rpc.Status{
 		Slot:           hexutil.Uint64(s.bundles.pool.Slot()),
@@ -55,20 +73,23 @@ func (s *statusSource) Status(context.Context) (*rpc.Status, error) {
 		Agreement: s.agreement.agreementStatus(),
 		Ordering:  s.rules.ordering(),
 
-		FaultProofs:    s.proofs.status(),
+		FaultProofs:    proofs,
+		MaxSafeLag:     new(hexutil.Uint64(s.cfg.MaxSafeLag / time.Second)),
 		DependencySets: s.sets,
-		Unchecked:      slices.Concat(s.proofs.unchecked(), s.upgrades.unchecked()),
+		Unchecked:      slices.Concat(unchecked, s.upgrades.unchecked()),
 	}
 	for _, t := range s.troubles.Now() {
 		out.Troubles = append(out.Troubles, rpc.Trouble{
 			Kind: string(t.Kind), What: t.What, Reason: t.Reason, Since: hexutil.Uint64(t.Since.Unix()), Times: hexutil.Uint64(t.Times),
 		})
 	}
+	unready := s.probes.nodeUnready()
 	for _, c := range s.core.Status() {
 		st := rpc.ChainStatus{
 			ChainID: hexutil.Uint64(c.Chain), Ready: c.Reason.Ready(), Reason: c.Reason.String(),
 			Head: rpc.Block{Hash: c.Head.Hash, Number: hexutil.Uint64(c.Head.Number), Timestamp: hexutil.Uint64(c.Head.Time)},
 		}
+		st.Unready = cmp.Or(unready, s.probes.chainUnready(&c))
 		st.CustomGasToken = s.upgrades.customGasToken(c.Chain)
 		st.Notes = append(s.subsidyNotes(c.Chain), s.messages.executor.Cadences().Advice(c.Chain)...)
 		if _, time, ok := s.records.ledger.Head(c.Chain); ok {
@@ -94,5 +115,5 @@ func (s *statusSource) Status(context.Context) (*rpc.Status, error) {
 		}
 		out.Chains = append(out.Chains, st)
 	}
-	return out, nil
+	return out
 }

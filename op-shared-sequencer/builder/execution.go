@@ -110,6 +110,7 @@ type wallet struct {
 	reorged           bool                   // its funds may be on their way back
 	broken            bool                   // its bracket has failed after a search that had succeeded
 	stoppedByOperator bool                   // the operator's signer, engine or policy has stopped it
+	unfunded          bool                   // the relayer has lacked the ether for one of its transactions
 }
 
 func (at *Attempt) begin(b *sequence.Bundle, kept []Kept) *execution {
@@ -262,6 +263,7 @@ func (x *execution) execute(ctx context.Context, index int, it *sequence.BundleI
 		return r, outcome.TipTooHigh(id, x.tipped)
 	case r.Err != nil:
 		x.Refusal = r.Err
+		x.unfunded = it.Relay() && relays.LacksFunds(r.Err)
 		why := fmt.Sprintf("cannot be included: %v", r.Err)
 		if index == leading {
 			why = fmt.Sprintf("transaction %s, which it follows, %s", r.Hash, why)

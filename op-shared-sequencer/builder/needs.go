@@ -156,6 +156,9 @@ func (c *needsCheck) ofRelayer(ctx context.Context, s *search) (*lack, error) {
 			c.relayer[id] = account.Balance
 		}
 		if c.relayer[id].Cmp(c.carriersCost(s, id)) < 0 {
+			if id != s.Home { // at home it also advances ether, and the sender chooses how much
+				c.draft.Backlog.Lacks(id, c.relayer[id])
+			}
 			return newLack(PassedRelays, id, "this operator's relayer lacks the ether for its carriers"), nil
 		}
 	}

@@ -6,7 +6,6 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/outcome"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/messages/relays"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 )
 
@@ -47,7 +46,7 @@ func (b *bundling) takeTurn(ctx context.Context, e *bundlepool.Entry, kept []Kep
 	}
 	ended := b.draft.Clock.Now()
 	overtime, excused := b.time.endTurn(turn, ended), b.spareSearch(e, x, o)
-	if relays.LacksFunds(x.Refusal) && o.Item >= 0 && e.Bundle.Items[o.Item].Relay() {
+	if x.unfunded && o.Cause != outcome.Included {
 		if account, err := b.draft.blocks[o.Chain].Session.Account(ctx, b.draft.Relayer.Address()); err == nil { // else the session's next call fails too
 			b.draft.Backlog.Lacks(o.Chain, account.Balance)
 		}

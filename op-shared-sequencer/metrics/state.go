@@ -44,6 +44,8 @@ type Sources struct {
 	Contradictions func(sequence.ChainID) (contradiction.Summary, bool)
 	// FaultProofs returns the node's findings about them. May be nil.
 	FaultProofs func() *client.FaultProofs
+	// Healthy is the verdict of the command status. May be nil.
+	Healthy func() bool
 	// Relays describes the messages that wait for relays. May be nil.
 	Relays func() []backlog.Stats
 	// Subsidy returns the fraction of a chain's budget for carriers and relay steps that is left. May be nil.
@@ -82,6 +84,7 @@ type state struct {
 	contradicted, split, windowUsed, overdue                      *prometheus.GaugeVec
 	relayBacklog, relayAge, relayUnread, relayExpiry              *prometheus.GaugeVec
 	gasCarried, gasTarget                                         *prometheus.GaugeVec
+	healthy                                                       prometheus.Gauge
 	proofRisk                                                     *prometheus.GaugeVec
 	retention                                                     *prometheus.GaugeVec
 	poolBundles                                                   *prometheus.GaugeVec
@@ -176,6 +179,8 @@ func newState(f opmetrics.Factory, rotation cometbft.Metrics) *state {
 
 		trouble: gauges("trouble", "1 while something fails. With kind disk, what is the data that cannot be written; with kind l1, the host that does not answer; with kind second_client, the chain whose second client does not judge its blocks or calls one invalid. Kind behind: this operator needs a snapshot. Kind upgrade: it would leave a chain at an upgrade, and what is the source of that news. Kind external: it cannot follow that chain, and refuses its messages. Kind registry: it cannot read the registry on L1. Kind signing: its keys have signed elsewhere, so it signs nothing. The runbook has all kinds. There is no series for what works.", "kind", "what"),
 
+		healthy: gauge("healthy", "1 while op-shared-sequencer status finds no problem."),
+
 		proofRisk: gauges("fault_proofs_at_risk", "1 while the chain's fault proofs or withdrawals are at risk, by kind: history, anchor, contracts, sets, clients, unknown. There is no series for what works.", chainLabel, "kind"),
 
 		opPower:    gauges("operator_power", "Power of the operator: its share of the votes and turns.", "operator"),
@@ -255,6 +260,9 @@ func (s *state) read(src *Sources) {
 	s.trouble.Reset() // some troubles may be over
 	for _, t := range src.Troubles() {
 		s.trouble.WithLabelValues(string(t.Kind), t.What).Set(1)
+	}
+	if src.Healthy != nil {
+		s.healthy.Set(number(src.Healthy()))
 	}
 	s.proofRisk.Reset()
 	if src.FaultProofs != nil {

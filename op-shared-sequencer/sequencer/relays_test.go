@@ -219,7 +219,7 @@ func TestRelaysAreNotForgotten(t *testing.T) {
 			w.run(3 * time.Second)
 			w.a().sendMessages(w.b(), 3)
 			w.run(70 * time.Second)
-			require.Contains(t, w.trouble(trouble.Relayer), "too little ether on chain 902, so this operator relays no messages there: send ether to "+addresses[9].Hex())
+			require.Contains(t, w.trouble(trouble.Relayer), "too little ether on chain 902, so this operator leads without relays and remote calls there: send ether to "+addresses[9].Hex())
 			require.Contains(t, w.trouble(trouble.Relay), "the relayer cannot pay")
 			w.b().pay(0, 9, 0)
 		},
@@ -404,15 +404,12 @@ func TestBacklogLeavesHalfBundlesAlone(t *testing.T) {
 	})
 }
 
-// With the default policy, a relayer is watched once a bundle has failed for its lack of ether.
+// With the default policy too, a dry relayer is known before any bundle has failed for it.
 func TestRelayerOfBundlesWithoutEther(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
-		w.b().pay(9, 1, 0)
+		w.b().pay(9, 1, 1000)
 		w.start()
-		w.run(5 * time.Second)
-		require.Empty(t, w.trouble(trouble.Relayer))
-		w.crossing(0, w.now()+10)
-		w.run(3 * time.Second)
+		w.run(20 * time.Second)
 		require.Contains(t, w.trouble(trouble.Relayer), "chain 902")
 		w.b().pay(1, 9, 0)
 		w.run(3 * time.Second)

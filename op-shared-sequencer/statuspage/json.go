@@ -90,6 +90,7 @@ type bundle struct {
 
 type status struct {
 	Starting   bool             `json:"starting"`
+	Problems   []string         `json:"problems"`
 	Chains     []chain          `json:"chains"`
 	Pending    int              `json:"pending"`
 	Agreement  *agreement       `json:"agreement,omitempty"`

@@ -46,6 +46,8 @@ type Source interface {
 type Status struct {
 	Chains  []chains.Status // ascending
 	Pending int             // bundles that wait
+	// Problems are those of the command status. The banner is green only if there are none.
+	Problems []string
 	// Troubles are with the disk, L1 and second clients.
 	Troubles []trouble.Trouble
 	// Agreement is nil if the operator sequences alone.

@@ -61,6 +61,7 @@ func (p *Page) updateStatus(in Status) {
 	p.noteStarted(&in)
 	out := &status{Starting: p.starting(), Pending: in.Pending, Chains: []chain{}, Encryption: newEncryption(in.Encryption), Funds: newFunds(in.Funds), Ordering: in.Ordering}
 	out.DependencySets = in.DependencySets
+	out.Problems = publicProblems(in)
 	for _, c := range in.Chains {
 		out.Chains = append(out.Chains, chain{ID: c.Chain.String(), Reason: public(c.Reason.String())})
 		p.unreadyPolls[c.Chain]++
@@ -97,6 +98,28 @@ func newEncryption(in Encryption) encryption {
 	return out
 }
 
+func publicProblems(in Status) []string {
+	out := []string{}
+	for _, text := range in.Problems {
+		if i := slices.IndexFunc(in.Troubles, func(t trouble.Trouble) bool { return t.Text() == text }); i >= 0 {
+			out = append(out, publicTrouble(in.Troubles[i]))
+		} else {
+			out = append(out, public(text))
+		}
+	}
+	return out
+}
+
+func publicTrouble(t trouble.Trouble) string {
+	if t.Kind == trouble.L1 || t.Kind == trouble.Endpoint || t.Kind == trouble.Beacon {
+		// What ends with the endpoint's host, which is not public.
+		host := t.What[strings.LastIndex(t.What, " ")+1:]
+		t.Reason = strings.NewReplacer("endpoint "+host+" ", "endpoint (address) ", "API at "+host+" ", "API ").Replace(t.Reason)
+		t.What = ""
+	}
+	return public(t.Text())
+}
+
 // updateTroubles has an open fault for each trouble.
 func (p *Page) updateTroubles(now []trouble.Trouble) {
 	const kind = "trouble"
@@ -104,13 +127,7 @@ func (p *Page) updateTroubles(now []trouble.Trouble) {
 	for _, t := range now {
 		subject := string(t.Kind) + t.What
 		open[kind+subject] = true
-		if t.Kind == trouble.L1 || t.Kind == trouble.Endpoint || t.Kind == trouble.Beacon {
-			// What ends with the endpoint's host, which is not public.
-			host := t.What[strings.LastIndex(t.What, " ")+1:]
-			t.Reason = strings.NewReplacer("endpoint "+host+" ", "endpoint (address) ", "API at "+host+" ", "API ").Replace(t.Reason)
-			t.What = ""
-		}
-		text := public(t.Text())
+		text := publicTrouble(t)
 		p.setLasting(true, fault{Kind: kind, Level: bad, Text: strings.ToUpper(text[:1]) + text[1:]}, subject)
 	}
 	for _, f := range p.faults {

@@ -3,6 +3,14 @@
 groups:
   - name: shared-sequencer
     rules:
+      - alert: Unhealthy
+        # The verdict of op-shared-sequencer status. The other alerts name a cause, or warn ahead of one.
+        expr: op_shared_sequencer_healthy == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: the node is not healthy: status names its problems"
+          runbook_url: docs/runbook.md#unhealthy
       - alert: NoSlots
         expr: time() - op_shared_sequencer_last_slot_timestamp_seconds > 30
         for: 30s
@@ -436,7 +444,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }}: the relayer cannot pay for relays on chain {{ $labels.what }}"
+          summary: "{{ $labels.instance }}: the relayer cannot pay for relays and remote calls on chain {{ $labels.what }}"
           runbook_url: docs/runbook.md#relayerunfunded
       - alert: ExternalChain
         expr: op_shared_sequencer_trouble{kind="external"} == 1

@@ -3,6 +3,19 @@ rule_files:
   - alerts.yaml
 evaluation_interval: 15s
 tests:
+  - name: Unhealthy
+    interval: 15s
+    input_series:
+      - {series: 'op_shared_sequencer_healthy{instance="a:7300", job="op-node"}', values: '1x4 0x4 1x10 0x60'}
+    alert_rule_test:
+      - {eval_time: 2m15s, alertname: Unhealthy, exp_alerts: []}
+      - eval_time: 8m
+        alertname: Unhealthy
+        exp_alerts:
+          - exp_labels: {severity: "warning", instance: "a:7300", job: "op-node"}
+            exp_annotations:
+              summary: 'a:7300: the node is not healthy: status names its problems'
+              runbook_url: docs/runbook.md#unhealthy
   - name: NoSlots
     interval: 15s
     input_series:
@@ -843,7 +856,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: "critical", instance: "a:7300", job: "op-node", kind: "relayer", what: "902"}
             exp_annotations:
-              summary: 'a:7300: the relayer cannot pay for relays on chain 902'
+              summary: 'a:7300: the relayer cannot pay for relays and remote calls on chain 902'
               runbook_url: docs/runbook.md#relayerunfunded
   - name: ExternalChain
     interval: 15s

@@ -89,7 +89,7 @@ func (c *fakeChain) Storage(_ context.Context, _ common.Address, keys []common.H
 }
 
 func (c *fakeChain) Look(context.Context, []engine.Sent) (*engine.Looked, error) {
-	return &engine.Looked{Transactions: []engine.Seen{{Balance: big.NewInt(1)}}}, nil
+	return &engine.Looked{Transactions: []engine.Seen{{Balance: big.NewInt(1e18)}}}, nil
 }
 
 type world struct {

@@ -4,13 +4,14 @@ import (
 	"context"
 	"fmt"
 	"math/big"
+	"slices"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/trouble"
 )
 
-// Lacks notes that the relayer could not pay for a relay on a chain, with a balance in wei.
+// Lacks notes that the relayer could not pay for a relay or a carrier on a chain, with a balance in wei.
 func (b *Backlog) Lacks(chain sequence.ChainID, balance *big.Int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -23,8 +24,16 @@ func (b *Backlog) Lacks(chain sequence.ChainID, balance *big.Int) {
 // fundsEvery is the number of rounds between two looks at a balance that suffices.
 const fundsEvery = 15
 
-// watchFunds reports a relayer whose balance is zero, or is still the one that did not suffice. One that relays only for
-// bundles may never be needed, so it is watched from its first failure on.
+// dust is a balance in wei that is as good as none: it pays for a million gas at 0.1 gwei.
+var dust = big.NewInt(1e14)
+
+// needsRelayer says whether bundles and remote calls can need the relayer on the chain, whatever the policy for plain messages is.
+func (s *source) needsRelayer() bool {
+	neighbour := func(other *source) bool { return other != s && !s.cfg.Sets.Apart(other.id, s.id) }
+	return s.Rollup.IsLagoon(s.Status().Head.Time) && slices.ContainsFunc(s.sources, neighbour)
+}
+
+// watchFunds reports a relayer whose balance is dust, or is still the one that did not suffice.
 func (s *source) watchFunds(ctx context.Context) {
 	s.mu.Lock()
 	lacked := s.lacked
@@ -35,7 +44,7 @@ func (s *source) watchFunds(ctx context.Context) {
 		return
 	}
 	text := ""
-	if (lacked != nil || s.cfg.Policy.Plain()) && s.Status().Member {
+	if (lacked != nil || s.cfg.Policy.Plain() || s.needsRelayer()) && s.Status().Member {
 		ctx, cancel := context.WithTimeout(ctx, callTime)
 		defer cancel()
 		looked, err := s.Engine.Look(ctx, []engine.Sent{{Sender: s.cfg.Relayer}})
@@ -44,8 +53,8 @@ func (s *source) watchFunds(ctx context.Context) {
 		}
 		balance := looked.Transactions[0].Balance
 		s.cfg.Balance(s.id, balance)
-		if balance.Sign() == 0 || lacked != nil && balance.Cmp(lacked) == 0 {
-			text = fmt.Sprintf("the relayer has too little ether on chain %s, so this operator relays no messages there: send ether to %s", s.id, s.cfg.Relayer)
+		if balance.Cmp(dust) < 0 || lacked != nil && balance.Cmp(lacked) == 0 {
+			text = fmt.Sprintf("the relayer has too little ether on chain %s, so this operator leads without relays and remote calls there: send ether to %s", s.id, s.cfg.Relayer)
 		} else {
 			s.mu.Lock()
 			if s.lacked == lacked { // no relay has failed meanwhile
@@ -54,5 +63,7 @@ func (s *source) watchFunds(ctx context.Context) {
 			s.mu.Unlock()
 		}
 	}
-	s.cfg.Troubles.Report(trouble.Relayer, s.id.String(), text)
+	if s.cfg.Troubles.Report(trouble.Relayer, s.id.String(), text) && text != "" {
+		s.cfg.Log.Warn("The relayer has too little ether", "chain", s.id, "relayer", s.cfg.Relayer)
+	}
 }

@@ -127,8 +127,9 @@ func good() *operator {
 			Agreement: &rpc.AgreementStatus{NodeID: "aa", Operator: alice, Height: 50, Running: true, Peers: 1, Connected: []string{"bb"}, LastLeader: bob},
 		},
 		set: &rpc.Operators{
-			Height: 50, Counted: 40, TotalPower: 2, Operators: []rpc.OperatorInfo{
-				{Name: "alice", Address: alice, Power: 1, Led: 20, Voted: 40, LastVoted: 49}, {Name: "bob", Address: bob, Power: 1, Led: 20, Voted: 39, LastVoted: 49},
+			Height: 50, Counted: 40, TotalPower: 2, Quorum: &rpc.Quorum{Voting: 2, Power: 2}, Operators: []rpc.OperatorInfo{
+				{Name: "alice", Address: alice, Power: 1, Led: 20, Voted: 40, LastVoted: 49, Votes: true},
+				{Name: "bob", Address: bob, Power: 1, Led: 20, Voted: 39, LastVoted: 49, Votes: true},
 			},
 		},
 		turns: []rpc.Turn{{Height: 51, Leader: alice, Expected: &at}, {Height: 52, Leader: bob}},
@@ -166,14 +167,14 @@ func TestStatus(t *testing.T) {
 	o.status.Chains = append(o.status.Chains, rpc.ChainStatus{ChainID: 902, Ready: true, Head: rpc.Block{Timestamp: hexutil.Uint64(slot)}})
 	o.status.Chains[0].Warnings = []string{"chain 901: no key signs its gossiped blocks"}
 	o.status.Agreement.Syncing = true
-	o.set.Operators[1].LastVoted, o.set.Operators[1].Shortened = 30, true
+	o.set.Operators[1].Shortened = true
 	o.mu.Unlock()
 	r := run(t, "status", "--rpc", url, "--node-rpc", node, "--max-safe-lag", "5s")
 	require.Equal(t, ExitDegraded, r.code)
 	require.Empty(t, r.err, "the problems are in the output")
 	for _, want := range []string{
 		"degraded", "chain 901 is not sequenced: engine gone", "chain 901 is 1m1s behind", "chain 902: op-node does not answer", "no key signs its gossiped blocks",
-		"does not vote: last at height 30 of 50", ", syncing,", "1 of 2 voting power is online", "its cross-safe head is 12s behind",
+		"operator bob missed its last turns", ", syncing,", "its cross-safe head is 12s behind",
 	} {
 		require.Contains(t, r.out, want)
 	}

@@ -1,14 +1,10 @@
 package overview
 
 import (
-	"fmt"
-	"slices"
-	"time"
-
 	"github.com/ethereum/go-ethereum/common"
-	"github.com/ethereum/go-ethereum/common/hexutil"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/sequencing/health"
 )
 
 // Agreement is the state of the operators' agreement, and of this operator's part in it.
@@ -31,35 +27,13 @@ type Agreement struct {
 	Quorum *Quorum `json:"quorum,omitempty"`
 }
 
-// Quorum says who takes part, as far as the operator that was asked can hear.
-type Quorum struct {
-	Lost   bool   `json:"lost"`   // nothing is agreed on until some of the missing operators are back
-	Voting uint64 `json:"voting"` // power that takes part; more than two thirds of Power are needed
-	Power  uint64 `json:"power"`  // of all operators
-	Round  uint64 `json:"round"`  // how many leaders have failed at the present height
-	// AgreedAt is when the last height was agreed on. It is absent at genesis.
-	AgreedAt *time.Time `json:"agreedAt,omitempty"`
-	Missing  []Missing  `json:"missing"`
-}
-
-// Missing is an operator that does not take part.
-type Missing struct {
-	Name    string         `json:"name"`
-	Address common.Address `json:"address"`
-	Power   uint64         `json:"power"`
-	// Since is when it was last heard. It is absent if no message from it is known.
-	Since     *time.Time `json:"since,omitempty"`
-	Connected bool       `json:"connected"` // its node is connected but not voting
-}
-
 // Operator is a member of the set, with its counters over the last Agreement.Counted heights.
 type Operator struct {
 	Name    string         `json:"name"`
 	Address common.Address `json:"address"`
 	Self    bool           `json:"self"`
 	Power   uint64         `json:"power"`
-	// Votes says whether it takes part now. The RPC of an earlier version does not tell, and then it
-	// is true if the operator has voted at one of the recent heights.
+	// Votes says whether it takes part now.
 	Votes     bool   `json:"votes"`
 	LastVoted uint64 `json:"lastVoted"`
 	Voted     uint64 `json:"voted"`
@@ -68,10 +42,6 @@ type Operator struct {
 	Missed    uint64 `json:"missed"` // how many turns in a row it has not delivered
 	Shortened bool   `json:"shortened"`
 }
-
-// recent is how many heights may pass without a vote of an operator that takes part. Blocks leave out
-// votes that come late.
-const recent = 5
 
 func (o *Overview) addAgreement(st *client.AgreementStatus, set *client.Operators, evidence *client.Evidence, names map[common.Address]string) {
 	a := &Agreement{
@@ -83,12 +53,8 @@ func (o *Overview) addAgreement(st *client.AgreementStatus, set *client.Operator
 		a.Evidence = len(evidence.Subblocks) + len(evidence.Votes)
 	}
 	for _, op := range set.Operators {
-		votes := op.Votes
-		if set.Quorum == nil {
-			votes = op.LastVoted > 0 && uint64(op.LastVoted)+recent >= uint64(set.Height)
-		}
 		a.Operators = append(a.Operators, Operator{
-			Name: op.Name, Address: op.Address, Self: op.Address == st.Operator, Power: uint64(op.Power), Votes: votes,
+			Name: op.Name, Address: op.Address, Self: op.Address == st.Operator, Power: uint64(op.Power), Votes: op.Votes,
 			LastVoted: uint64(op.LastVoted), Voted: uint64(op.Voted), Led: uint64(op.Led), Passed: uint64(op.Passed),
 			Missed: uint64(op.Missed), Shortened: op.Shortened,
 		})
@@ -100,57 +66,4 @@ func (o *Overview) addAgreement(st *client.AgreementStatus, set *client.Operator
 }
 
 // NewQuorum converts the RPC's quorum. It returns nil if the RPC has an earlier version without one.
-func NewQuorum(q *client.Quorum) *Quorum {
-	if q == nil {
-		return nil
-	}
-	out := &Quorum{
-		Lost: q.Lost, Voting: uint64(q.Voting), Power: uint64(q.Power), Round: uint64(q.Round), AgreedAt: timeOf(q.AgreedAt), Missing: []Missing{},
-	}
-	for _, m := range q.Missing {
-		out.Missing = append(out.Missing, Missing{Name: m.Name, Address: m.Address, Power: uint64(m.Power), Since: timeOf(m.Since), Connected: m.Connected})
-	}
-	return out
-}
-
-func timeOf(seconds *hexutil.Uint64) *time.Time {
-	if seconds == nil {
-		return nil
-	}
-	t := time.Unix(int64(*seconds), 0).UTC()
-	return &t
-}
-
-// Loss explains that the quorum is lost. It is empty if there is a quorum.
-func (q *Quorum) Loss() string {
-	if q == nil || !q.Lost {
-		return ""
-	}
-	text := fmt.Sprintf("the quorum is lost: %d of %d voting power is online, and more than two thirds is needed", q.Voting, q.Power)
-	if q.AgreedAt != nil {
-		text += "; halted since " + at(q.AgreedAt)
-	}
-	if missing := q.Power - q.Voting; 3*missing > 2*q.Power {
-		// The other side of a partition may have a quorum.
-		return text + ". The missing operators form a quorum, so this one may be cut off from them"
-	}
-	if slices.ContainsFunc(q.Missing, func(m Missing) bool { return !m.Connected }) {
-		return text + ". Start the missing operators"
-	}
-	return text + ". Ask the missing operators for their status"
-}
-
-// Absence explains how an operator is missing.
-func (m *Missing) Absence() string {
-	text := fmt.Sprintf("operator %s is missing", m.Name)
-	if m.Since != nil {
-		text += " since " + at(m.Since)
-	}
-	if m.Connected {
-		return text + ": its node is connected but not voting"
-	}
-	return text + ": its node is not connected here"
-}
-
-// at formats a time for people, with its date: it may be days ago.
-func at(t *time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") }
+func NewQuorum(q *client.Quorum) *Quorum { return health.NewQuorum(q) }

@@ -7,6 +7,9 @@ import (
 	"time"
 
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/sequencing/health"
 )
 
 // SyncStatus is what an overview needs of upstream's eth.SyncStatus, whose package builds only with op-geth.
@@ -31,17 +34,25 @@ func NewRPC(url string, timeout time.Duration) *RPC {
 
 // SyncStatus calls optimism_syncStatus of a chain.
 func (r *RPC) SyncStatus(ctx context.Context, chain uint64) (*SyncStatus, error) {
+	return call[SyncStatus](ctx, r, fmt.Sprint(chain), "optimism_syncStatus")
+}
+
+func (r *RPC) wholeStatus(ctx context.Context) (*client.Status, error) {
+	return call[client.Status](ctx, r, health.Route, "sharedseq_status")
+}
+
+func call[T any](ctx context.Context, r *RPC, route, method string) (*T, error) {
 	ctx, cancel := context.WithTimeout(ctx, r.timeout)
 	defer cancel()
-	url := fmt.Sprintf("%s/%d", r.url, chain)
+	url := r.url + "/" + route
 	c, err := gethrpc.DialContext(ctx, url)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", url, err)
 	}
 	defer c.Close()
-	s := new(SyncStatus)
-	if err := c.CallContext(ctx, s, "optimism_syncStatus"); err != nil {
-		return nil, fmt.Errorf("optimism_syncStatus at %s: %w", url, err)
+	result := new(T)
+	if err := c.CallContext(ctx, result, method); err != nil {
+		return nil, fmt.Errorf("%s at %s: %w", method, url, err)
 	}
-	return s, nil
+	return result, nil
 }

@@ -1,11 +1,9 @@
 // Package overview sums up the state of a shared sequencer in one value. It asks an operator's RPC and
-// op-node, computes lags, and explains what is wrong. It is for people and scripts. Prometheus reads
-// the metrics instead.
+// op-node, computes lags, and has package health say what is wrong. It is for people and scripts.
 package overview
 
 import (
 	"context"
-	"slices"
 	"sync"
 	"time"
 
@@ -13,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/sequencing/health"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/redact"
 )
 
@@ -97,17 +96,21 @@ type Chain struct {
 	Finalized *Block `json:"finalized,omitempty"`
 	// Error says why op-node did not answer.
 	Error string `json:"error,omitempty"`
-
-	// reading is the L1 block that derivation is at, and l1Head the newest.
-	reading, l1Head Block
 }
 
-// Block identifies a block of a chain.
-type Block struct {
-	Number    uint64      `json:"number"`
-	Hash      common.Hash `json:"hash"`
-	Timestamp uint64      `json:"timestamp"`
-}
+// The types of package health, which says what is a problem.
+type (
+	// Limits are the ages above which a head is a problem. Zero switches a limit off.
+	Limits = health.Limits
+	// Problem explains something that is wrong, in a sentence. In JSON it is its text.
+	Problem = health.Problem
+	// Block identifies a block of a chain.
+	Block = health.Block
+	// Quorum says who takes part, as far as the operator that was asked can hear.
+	Quorum = health.Quorum
+	// Missing is an operator that does not take part.
+	Missing = health.Missing
+)
 
 // Bundles counts the bundles that the operator knows.
 type Bundles struct {
@@ -159,8 +162,9 @@ func (t *Taker) Take(ctx context.Context) (*Overview, error) {
 		return nil, err
 	}
 	now := t.Now()
+	status, unconfided := t.confided(ctx, status)
 	o := &Overview{
-		Time: now.UTC(), Problems: []Problem{}, Slot: uint64(status.Slot), Leads: status.Leader, Next: []Turn{},
+		Time: now.UTC(), Slot: uint64(status.Slot), Leads: status.Leader, Next: []Turn{},
 		Chains: make([]Chain, len(status.Chains)), Failsafe: status.Failsafe, Troubles: []Trouble{}, Protocol: rules, Registry: registry, Ordering: status.Ordering,
 		FaultProofs: status.FaultProofs, DependencySets: status.DependencySets, Unchecked: status.Unchecked,
 		Bundles: Bundles{
@@ -175,18 +179,23 @@ func (t *Taker) Take(ctx context.Context) (*Overview, error) {
 	for _, turn := range turns {
 		o.Next = append(o.Next, NewTurn(turn, names))
 	}
-	var heads sync.WaitGroup
+	heads := make([]health.Heads, len(status.Chains))
+	var asking sync.WaitGroup
 	for i, c := range status.Chains {
-		heads.Go(func() { o.Chains[i] = t.chain(ctx, now, c) })
+		asking.Go(func() { o.Chains[i], heads[i] = t.chain(ctx, now, c) })
 	}
-	heads.Wait()
+	asking.Wait()
+	facts := health.Facts{Now: now, Status: status, Protocol: rules, Heads: map[uint64]health.Heads{}, Unread: unconfided}
 	if status.Agreement != nil && set != nil {
-		for i, c := range status.Chains {
-			o.Chains[i].Outside = len(set.Chains) > 0 && !slices.Contains(set.Chains, c.ChainID)
-		}
 		o.addAgreement(status.Agreement, set, evidence, names)
+		facts.Set, facts.Evidence = set, o.Agreement.Evidence
 	}
-	o.judge(t.Limits)
+	for i, c := range status.Chains {
+		o.Chains[i].Outside = facts.Outside(&c)
+		facts.Heads[uint64(c.ChainID)] = heads[i]
+	}
+	o.Problems = health.Judge(facts, t.Limits)
+	o.Healthy = len(o.Problems) == 0
 	o.nameUnchecked(t.Node != nil, unread)
 	return o, nil
 }
@@ -228,29 +237,21 @@ func NewTurn(t client.Turn, names map[common.Address]string) Turn {
 	return out
 }
 
-func (t *Taker) chain(ctx context.Context, now time.Time, c client.ChainStatus) Chain {
+func (t *Taker) chain(ctx context.Context, now time.Time, c client.ChainStatus) (Chain, health.Heads) {
 	out := Chain{
-		ChainID: uint64(c.ChainID), Ready: c.Ready, Reason: c.Reason, Warnings: c.Warnings, Notes: c.Notes, LastSlot: uint64(c.LastSlot),
-		Unsafe: Block{uint64(c.Head.Number), c.Head.Hash, uint64(c.Head.Timestamp)},
+		ChainID: uint64(c.ChainID), Ready: c.Ready, Reason: c.Reason, Warnings: c.Warnings, Notes: c.Notes, LastSlot: uint64(c.LastSlot), Unsafe: health.Head(&c),
 	}
-	if out.Unsafe != (Block{}) {
-		out.LagSeconds = int64(out.Unsafe.age(now).Seconds())
-	}
+	out.LagSeconds = int64(health.Age(out.Unsafe, now).Seconds())
 	if t.Node == nil {
-		return out
+		return out, health.Heads{}
 	}
 	s, err := t.Node.SyncStatus(ctx, out.ChainID)
 	if err != nil {
 		out.Error = redact.URLs(err.Error())
-		return out
+		return out, health.Heads{Error: out.Error}
 	}
 	out.LocalSafe, out.CrossSafe, out.Finalized = block(s.LocalSafeL2), block(s.SafeL2), block(s.FinalizedL2)
-	out.reading, out.l1Head = s.CurrentL1, s.HeadL1
-	return out
-}
-
-func (b *Block) age(now time.Time) time.Duration {
-	return time.Duration(max(0, now.Unix()-int64(b.Timestamp))) * time.Second
+	return out, health.Heads{LocalSafe: s.LocalSafeL2, CrossSafe: s.SafeL2, Reading: s.CurrentL1, L1: s.HeadL1}
 }
 
 // block returns nil for the zero reference, which op-node reports just after its start.

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/sequencing/health"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 )
 
@@ -25,45 +25,6 @@ func (t *Taker) protocol(ctx context.Context) (*client.Protocol, error) {
 		return nil, nil
 	}
 	return p, unlessAlone(err)
-}
-
-// judgeProtocol finds settings that make operators refuse each other's subblocks. Releases that differ are no problem:
-// they do during every upgrade.
-func (o *Overview) judgeProtocol() {
-	o.judgeReleases()
-	for _, op := range o.Protocol.Operators {
-		for _, d := range op.Differences {
-			o.problem(op.Name+d.Setting, "operator %s has %s=%s, expected %s: all operators need the same, or they refuse each other's subblocks", op.Name, d.Setting, d.Value, d.Expected)
-		}
-	}
-}
-
-// judgeReleases finds programs that are too old for the version in force. This node's op-geths also have to serve a proposed
-// version, because the set does not wait for a follower's.
-func (o *Overview) judgeReleases() {
-	p := o.Protocol
-	wanted := uint64(p.Version)
-	for _, a := range p.Amendments {
-		if proposed, err := strconv.ParseUint(a.Parameters["version"], 10, 64); err == nil {
-			wanted = max(wanted, proposed)
-		}
-	}
-	for _, e := range p.Engines {
-		if e.TooOldFor(wanted) {
-			o.problem(e.ChainID.String(), "this node's client of chain %d is %s, which is too old for protocol version %d: upgrade it", e.ChainID, e.Program, wanted)
-		}
-	}
-	for _, op := range p.Operators {
-		if op.Newest < p.Version {
-			o.problem(op.Name, "operator %s runs %s, and the set is at version %d: it rejects valid proposals until it upgrades", op.Name, Release(op.Program, uint64(op.Newest)), p.Version)
-		}
-	}
-}
-
-// hasOutdatedVoter says that an operator is too old for the version in force. Leaders then miss turns through no fault of theirs.
-func (o *Overview) hasOutdatedVoter() bool {
-	p := o.Protocol
-	return p != nil && slices.ContainsFunc(p.Operators, func(op client.OperatorProgram) bool { return op.Newest < p.Version })
 }
 
 func writeOrdering(b *strings.Builder, o *client.Ordering) {
@@ -125,12 +86,7 @@ func writeProtocol(b *strings.Builder, p *client.Protocol) {
 }
 
 // Release describes an operator's program, with the highest protocol version that it speaks.
-func Release(program string, newest uint64) string {
-	if program == "" {
-		program = "an unnamed release"
-	}
-	return fmt.Sprintf("%s (up to version %d)", program, newest)
-}
+func Release(program string, newest uint64) string { return health.Release(program, newest) }
 
 // changed lists the parameters that an amendment changes.
 func changed(before, after map[string]string) string {

@@ -22,6 +22,7 @@ const now = 1_800_000_000
 type node struct {
 	status   client.Status
 	set      client.Operators
+	whole    client.Status // as the rollup RPC has it
 	evidence client.Evidence
 	rules    client.Protocol
 	sync     SyncStatus
@@ -112,22 +113,42 @@ var degrading = map[string]func(*node){
 	"operator bob is missing":               func(n *node) { n.set.Quorum.Missing = withoutBob },
 	"operator bob missed its last turns":    func(n *node) { n.set.Operators[1].Shortened = true },
 	"consensus has stalled":                 func(n *node) { n.set.Quorum.AgreedAt = new(hexutil.Uint64(now - 11)) },
-	"operator bob does not vote":            func(n *node) { n.set.Quorum, n.set.Operators[1].LastVoted = nil, 0 },
-	"bob does not vote: last at height 50":  func(n *node) { n.set.Quorum, n.set.Operators[1].LastVoted = nil, 50 },
-	"operator bob is not proposing":         func(n *node) { n.set.Quorum, n.set.Operators[1].Shortened = nil, true },
-	"1 of 2 voting power is online":         func(n *node) { n.set.Quorum, n.set.Operators[1].LastVoted = nil, 0 },
+	"does not tell who votes":               func(n *node) { n.set.Quorum = nil },
 	"operator bob has refunds=on": func(n *node) {
 		n.rules.Operators[0].Differences = []client.Difference{{Setting: "refunds", Value: "on"}}
 	},
 	"too old for protocol version 4":          func(n *node) { n.rules.Engines[0].Newest = 3 },
 	"rejects valid proposals":                 func(n *node) { n.rules.Operators[0].Newest = 3 },
 	"not known yet whether fault proofs work": func(n *node) { n.status.FaultProofs.Checked = false },
-	"a gap in the safe heads": func(n *node) {
-		n.status.FaultProofs.Findings = []client.ProofFinding{{Text: "a gap in the safe heads"}}
+	"a gap in the safe heads":                 func(n *node) { n.confides("a gap in the safe heads") },
+	"a gap at an older node that is not strict": func(n *node) {
+		n.status.FaultProofs = &client.FaultProofs{Checked: true, Findings: []client.ProofFinding{{Text: "a gap at an older node that is not strict"}}}
 	},
+	"not known whether fault proofs work: busy":           func(n *node) { n.confides("").refuses["wholeStatus"] = errBusy },
+	"not ready for the users of chain 10: it is stopping": func(n *node) { n.status.Chains[0].Unready = "it is stopping" },
+	"not ready for the users of chain 10: it has left":    func(n *node) { n.set.Chains, n.status.Chains[0].Unready = []hexutil.Uint64{11}, "it has left" },
+}
+
+const onlyForOperators = "what only the operator is told"
+
+// confides has the node keep a finding from the public RPC.
+func (n *node) confides(finding string) *node {
+	n.whole = n.status
+	n.whole.FaultProofs = &client.FaultProofs{Checked: true, Findings: []client.ProofFinding{{Text: finding}}}
+	n.status.FaultProofs.Partial, n.status.Unchecked = true, []string{onlyForOperators}
+	return n
+}
+
+func (n *node) wholeStatus(context.Context) (*client.Status, error) {
+	return &n.whole, n.refuses["wholeStatus"]
 }
 
 var noting = map[string]func(*node){
+	"warning  it expires": func(n *node) { n.status.Troubles = []client.Trouble{{Kind: "certificate", Reason: "it expires"}} },
+	"not checked: fault proofs, which this op-node does not check": func(n *node) { n.status.FaultProofs = nil },
+	"not in the set": func(n *node) {
+		n.set.Chains, n.status.Chains = []hexutil.Uint64{10}, append(n.status.Chains, client.ChainStatus{ChainID: 11, Unready: "it has left"})
+	},
 	"note     chain 10: time limits its blocks":     func(n *node) { n.status.Chains[0].Notes = []string{"chain 10: time limits its blocks"} },
 	"not checked: the safe heads: give --node-rpc":  func(n *node) { n.noNode = true },
 	"not checked: the safe heads of chain 10":       func(n *node) { n.sync = SyncStatus{} },
@@ -158,7 +179,8 @@ func TestEveryCheckOfStatusCanFail(t *testing.T) {
 			said = append(said, lines[i])
 		}
 	}
-	findings.RequireAll(t, said, ".", "problem", "unchecked")
+	findings.RequireAll(t, said, ".", "unchecked")
+	findings.RequireAll(t, said, "../../../internal/sequencing/health", "problem")
 }
 
 func TestStatusIsNotSilentAboutARefusedRequest(t *testing.T) {

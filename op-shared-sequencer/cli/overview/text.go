@@ -7,6 +7,8 @@ import (
 	"strings"
 	"text/tabwriter"
 	"time"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/sequencing/health"
 )
 
 // Style marks parts of a text, for example with colours. The zero value marks nothing.
@@ -57,7 +59,7 @@ func (o *Overview) writeHealth(b *strings.Builder, s Style) {
 		fmt.Fprintln(b, "  "+styled(s.Bad, p.Text))
 	}
 	for _, t := range o.Troubles {
-		if t.onlyWarns() {
+		if health.OnlyWarns(t.Kind) {
 			fmt.Fprintln(b, styled(s.Bad, "warning  "+t.Reason))
 		}
 	}
@@ -145,7 +147,7 @@ func (a *Agreement) votes(o *Operator) string {
 	if !o.Votes && a.Quorum != nil {
 		for _, m := range a.Quorum.Missing {
 			if m.Address == o.Address && m.Since != nil {
-				return "not since " + at(m.Since)
+				return "not since " + health.At(m.Since)
 			}
 		}
 	}

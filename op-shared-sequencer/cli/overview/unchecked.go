@@ -12,6 +12,9 @@ func (o *Overview) unchecked(format string, args ...any) {
 
 // nameUnchecked names what the judges had to leave out.
 func (o *Overview) nameUnchecked(askedNode bool, registry error) {
+	if o.FaultProofs == nil {
+		o.unchecked("fault proofs, which this op-node does not check: run check-config --online there")
+	}
 	if !askedNode {
 		o.unchecked("the safe heads: give --node-rpc")
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/sequencing/health"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/redact"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/overview"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
@@ -19,8 +20,8 @@ import (
 var (
 	watchFlag    = &cli.BoolFlag{Name: "watch", Usage: "Repeat it until it is interrupted. A terminal is redrawn, other output has a line for each change (with --json a JSON object).", EnvVars: program.EnvVars("watch")}
 	intervalFlag = &cli.DurationFlag{Name: "interval", Usage: "How often --watch asks.", Value: time.Second, EnvVars: program.EnvVars("interval")}
-	MaxLagFlag   = &cli.DurationFlag{Name: "max-lag", Usage: "The set is degraded if a chain's unsafe head is older than this. 0: never.", Value: 10 * time.Second, EnvVars: program.EnvVars("max-lag")}
-	MaxSafeFlag  = &cli.DurationFlag{Name: "max-safe-lag", Usage: "The set is degraded if a chain's cross-safe head is older than this. 0: never. Raise it for a chain that posts batches less often.", Value: 10 * time.Minute, EnvVars: program.EnvVars("max-safe-lag")}
+	MaxLagFlag   = &cli.DurationFlag{Name: "max-lag", Usage: "The set is degraded if a chain's unsafe head is older than this. 0: never.", Value: health.DefaultLag, EnvVars: program.EnvVars("max-lag")}
+	MaxSafeFlag  = &cli.DurationFlag{Name: "max-safe-lag", Usage: "The set is degraded if a chain's cross-safe head is older than this. 0: never.", DefaultText: "op-node's --shared-sequencer.status.max-safe-lag", Value: health.NodesSafeLag, EnvVars: program.EnvVars("max-safe-lag")}
 	turnsFlag    = &cli.Uint64Flag{Name: "turns", Usage: "How many of the next leaders are shown.", Value: 4, EnvVars: program.EnvVars("turns")}
 )
 

@@ -108,9 +108,13 @@ function verdict() {
   return S.status.starting && level !== "ok" ? ["wait", "Starting", text ? `${head} · ${text}` : head] : [level, head, text];
 }
 
+// condition is green only while the node has no problems. Otherwise it names the gravest.
 function condition(st) {
   const a = st.agreement, newest = sorted().at(-1);
   const quiet = (now() - S.last) / 1000;
+  // A node that hangs sends no new problems.
+  const fresh = quiet <= 10 + 3 * S.every;
+  if (newest && fresh && !st.problems.length) return ["ok", "In lockstep", `${plural(chains().length, "chain")}, one order, every ${S.every} s.`];
   const stuck = S.last ? quiet > Math.max(3, 3 * S.every) : false;
   const off = operators().filter((o) => !o.online);
   if (a && !a.quorum && (stuck || !S.last)) return ["bad", "No quorum", `Without ${off.map((o) => o.name).join(", ")}, ${a.online} of ${a.power} voting power is online, and ${needed(a)} is needed. The chains are halted, and do not fork.`];
@@ -121,9 +125,9 @@ function condition(st) {
   if (out.length) return ["warn", `${out.length === 1 ? "Chain" : "Chains"} ${out.map((c) => c.id).join(", ")} left out`, `${out[0].reason}. The other chains continue.`];
   const behind = Math.round(now() / 1000 - newest.slot);
   if (behind > 2 + S.every) return ["warn", "Behind", `The newest slot is ${behind} s old; the sequencer is catching up.`];
-  if (off.length) return ["warn", "In lockstep", `without ${off.map((o) => o.name).join(", ")}: ${a.online} of ${a.power} voting power is online, ${needed(a)} is needed.`];
-  const n = Object.keys(newest.subblocks[0]?.txs ?? {}).length;
-  return ["ok", "In lockstep", `${plural(chains().length, "chain")}, one order, every ${S.every} s${n ? "" : ""}.`];
+  if (off.length) return ["warn", "Degraded", `without ${off.map((o) => o.name).join(", ")}: ${a.online} of ${a.power} voting power is online, ${needed(a)} is needed.`];
+  const [first, ...others] = st.problems;
+  return ["warn", "Degraded", others.length ? `${first} (and ${plural(others.length, "other problem")})` : first];
 }
 
 function drawVerdict() {

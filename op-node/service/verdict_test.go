@@ -1,0 +1,70 @@
+package service
+
+import (
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	opmetrics "github.com/ethereum-optimism/optimism/op-service/metrics"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/proofs/readiness"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/wait"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/overview"
+)
+
+func bodyOf(t *testing.T) func(*http.Response, error) string {
+	return func(r *http.Response, err error) string {
+		require.NoError(t, err)
+		defer r.Body.Close()
+		body, err := io.ReadAll(r.Body)
+		require.NoError(t, err)
+		return string(body)
+	}
+}
+
+// No chain of this node is ready, and a false root could win. All callers are local, as they are behind a proxy.
+func TestWhoHearsWhatIsWrong(t *testing.T) {
+	const secret, onL1 = "a false root could win", "they do not share one lockbox"
+	cfg, engines := realConfig(t)
+	cfg.Access.JWT = &[32]byte{7}
+	cfg.SharedSequencer.Status = config.RPC{ListenAddr: "127.0.0.1"}
+	cfg.Host.MetricsConfig = opmetrics.CLIConfig{Enabled: true, ListenAddr: "127.0.0.1", ListenPort: freePort(t)}
+	s := running(t, cfg, Options{Engines: engines})
+	defer stop(t, s)
+	defer http.DefaultClient.CloseIdleConnections()
+	found := []readiness.Finding{{Kind: readiness.Contracts, Text: onL1}}
+	for _, kind := range []readiness.Kind{readiness.History, readiness.Anchor, readiness.Sets, readiness.Clients} {
+		found = append(found, readiness.Finding{Kind: kind, Text: secret})
+	}
+	s.proofs.latest.Note(found, time.Now())
+
+	public := bodyOf(t)(http.Post(s.SharedSequencerURL(), "application/json", strings.NewReader(`{"jsonrpc":"2.0","id":1,"method":"sharedseq_status"}`)))
+	require.Contains(t, public, onL1)
+	require.NotRegexp(t, secret+`|"(history|anchor|sets|clients)"`, public)
+	require.Contains(t, public, `"unready":`)
+
+	var page string
+	wait.Until(t, func() bool {
+		page = bodyOf(t)(http.Get(s.StatusPageURL() + "/api/snapshot"))
+		return strings.Contains(page, onL1)
+	})
+	require.Regexp(t, `"problems":\[.*chain 901 is not sequenced`, page)
+	require.NotContains(t, page, secret)
+	require.Contains(t, httpGet(t, cfg), "op_shared_sequencer_healthy 0\n")
+
+	operator, err := client.Dial(t.Context(), s.SharedSequencerURL())
+	require.NoError(t, err)
+	defer operator.Close()
+	taker := overview.Taker{Sequencer: operator, Node: overview.NewRPC(s.NodeURL(), pace.Hung()), Now: time.Now}
+	o, err := taker.Take(t.Context())
+	require.NoError(t, err)
+	require.Contains(t, o.Line(), secret, "the operator needs no token")
+	require.NotContains(t, strings.Join(o.Unchecked, "\n"), "only its operator")
+}
