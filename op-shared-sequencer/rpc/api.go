@@ -248,7 +248,8 @@ func (m *methods) CancelBundle(ctx context.Context, args CancelArgs) (*BundleSta
 	return m.statusOf(args.BundleHash)
 }
 
-// GetBundle is sharedseq_getBundle: a bundle as it was sent.
+// GetBundle is sharedseq_getBundle: a bundle as it was sent, once agreed blocks have had it. Before that, whoever
+// learnt its hash could run its transactions apart, or trade ahead of them.
 //
 //	params: ["0x…"]
 //	result: Bundle
@@ -261,6 +262,13 @@ func (m *methods) GetBundle(ctx context.Context, param hashParam) (*Bundle, erro
 	e, ok := m.api.pool.Get(hash)
 	if !ok {
 		return nil, toRPC(m.unread(hash, fmt.Errorf("%w %s", bundlepool.ErrUnknownBundle, hash)))
+	}
+	s, err := m.api.pool.Status(hash)
+	if err != nil {
+		return nil, toRPC(err)
+	}
+	if hasRun := s.State == bundlepool.Executed || s.State == bundlepool.Safe || s.Undone > 0; !hasRun {
+		return nil, &Error{Code: CodeUnavailable, Message: fmt.Sprintf("bundle %s is %s, and stays private until it has run: ask sharedseq_bundleStatus for its fate", hash, s.State)}
 	}
 	// The server counts an answer once it is encoded. Any number of these, of megabytes each, could be on their way there.
 	digits := 0

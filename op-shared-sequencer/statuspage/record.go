@@ -180,7 +180,7 @@ func executed(c *slots.Committed) []message {
 	return order
 }
 
-// bundlesOf returns the bundles that a subblock executed. The page names no others: who has the hash of one can read it.
+// bundlesOf returns the bundles that a subblock executed. The page names no others: who has the hash of one can read its status.
 func bundlesOf(sub *sequence.Subblock) []tried {
 	var out []tried
 	decrypted := sub.Decrypted()

@@ -87,6 +87,29 @@ func Pending(from common.Address, tx *types.Transaction) (json.RawMessage, error
 	return json.Marshal(out)
 }
 
+// Unsigned is Pending with zeros for every signature, as a deposit has them. So wallets find their transaction, and nobody
+// who learns its hash can send it elsewhere.
+func Unsigned(from common.Address, tx *types.Transaction) (json.RawMessage, error) {
+	data, err := Pending(from, tx)
+	if err != nil {
+		return nil, err
+	}
+	var out map[string]any
+	if err := json.Unmarshal(data, &out); err != nil {
+		return nil, err
+	}
+	authorizations, _ := out["authorizationList"].([]any)
+	for _, signed := range append(authorizations, out) {
+		fields, _ := signed.(map[string]any)
+		for _, name := range []string{"v", "yParity", "r", "s"} {
+			if fields[name] != nil {
+				fields[name] = "0x0"
+			}
+		}
+	}
+	return json.Marshal(out)
+}
+
 // NonceAfter is an account's next nonce after a transaction of anybody, given the one before.
 func NonceAfter(from common.Address, tx *types.Transaction, account common.Address, next uint64) uint64 {
 	if from == account {

@@ -234,7 +234,7 @@ func (s *subjects) sequencerCalls() []call {
 		served("sharedseq_simulateIntent", intent), served("sharedseq_simulateBundle", object{"items": s.bundle["items"]}),
 		tried("sharedseq_sendIntent", intent), tried("sharedseq_sendEncryptedBundle", s.raw), tried("sharedseq_submitChange", s.raw),
 		tried("supervisor_checkAccessList", message...), tried("interop_checkAccessList", message...), served("admin_getFailsafeEnabled"),
-		served("sharedseq_sendBundle", s.bundle), served("sharedseq_getBundle", s.bundleHash), served("sharedseq_bundleStatus", s.bundleHash),
+		served("sharedseq_sendBundle", s.bundle), served("sharedseq_getBundle", s.paid), served("sharedseq_bundleStatus", s.bundleHash),
 		served("sharedseq_cancelBundle", object{"bundleHash": s.bundleHash, "signature": s.cancellation}),
 	}
 }

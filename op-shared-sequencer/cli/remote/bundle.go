@@ -196,7 +196,7 @@ func (a *app) printBundle(ctx context.Context, c *cli.Context, operator *client.
 		}
 		fmt.Fprintln(w)
 		writeEncrypted(w, status.Encrypted)
-		// The status stands without it: an operator cannot show a bundle that is still encrypted.
+		// The status stands without it: an operator shows no bundle that has not run.
 		if sent, err := operator.Bundle(ctx, status.BundleHash); err == nil {
 			writeIntent(w, sent.Intent)
 		}

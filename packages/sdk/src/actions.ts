@@ -160,7 +160,7 @@ export async function cancelBundle(client: Client, parameters: CancelBundleParam
 
 export type BundleParameters = { bundleHash: Hash }
 
-/** Asks for a bundle as this operator has it. Error: `UnknownBundleError`. */
+/** Asks for a bundle that has run. Errors: `UnknownBundleError`, and `SequencerUnavailableError` before it has run. */
 export async function getBundle(client: Client, { bundleHash }: BundleParameters): Promise<StoredBundle> {
   return fromRpcStoredBundle(await request(client, 'sharedseq_getBundle', [bundleHash]))
 }
