@@ -9,6 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/gateway"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/inert"
 )
 
 func traceCommand() *cli.Command {
@@ -45,6 +46,6 @@ func trace(c *cli.Context) error {
 	if err := chain.CallContext(c.Context, &tree, "dev_trace", subject); err != nil {
 		return fmt.Errorf("trace: %w", err)
 	}
-	fmt.Fprint(c.App.Writer, tree)
+	fmt.Fprint(inert.NewWriter(c.App.Writer), tree)
 	return nil
 }

@@ -26,6 +26,7 @@ import (
 	"github.com/ethereum/go-ethereum/miner"
 	"github.com/urfave/cli/v2"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/inert"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/service"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input/numberflag"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/version"
@@ -39,7 +40,7 @@ func main() {
 	// A second signal ends the process at once.
 	context.AfterFunc(ctx, stop)
 	if err := newApp(os.Stdout).RunContext(ctx, os.Args); err != nil {
-		fmt.Fprintln(os.Stderr, "devnet: "+oneLine(err))
+		fmt.Fprintln(inert.NewWriter(os.Stderr), "devnet: "+oneLine(err))
 		os.Exit(1)
 	}
 }

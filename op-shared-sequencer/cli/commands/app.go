@@ -4,10 +4,16 @@ package commands
 
 import (
 	"context"
+	"io"
 	"os"
 
+	"github.com/ethereum/go-ethereum/log"
 	"github.com/urfave/cli/v2"
 
+	oplog "github.com/ethereum-optimism/optimism/op-service/log"
+	"github.com/ethereum-optimism/optimism/op-service/log/logcli"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/inert"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/registrycmd"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/remote"
@@ -24,7 +30,17 @@ type app struct {
 	terminal *terminal
 }
 
-func newApp(env Env) *app { return &app{env, newTerminal(env)} }
+func newApp(env Env) *app {
+	env.Out, env.Err = inert.NewWriter(env.Out), inert.NewWriter(env.Err)
+	return &app{env, newTerminal(env)}
+}
+
+// newLogger has no colours, as the output would escape them.
+func newLogger(to io.Writer) log.Logger {
+	cfg := logcli.DefaultCLIConfig()
+	cfg.Color = false
+	return oplog.ToGeth(logcli.NewLogger(to, cfg))
+}
 
 func (a *app) commandLine() *cli.App {
 	commands := append(remote.Commands(a.Env, a.terminal.Screen),

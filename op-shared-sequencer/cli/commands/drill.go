@@ -13,6 +13,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/inert"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/exercise"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/remote"
@@ -106,7 +107,8 @@ func saveReport(path string, r *exercise.Report) error {
 // shell runs a command of the user. Its output goes to standard error.
 func (a *app) shell(ctx context.Context, command string) error {
 	cmd := exec.CommandContext(ctx, "sh", "-c", command)
-	cmd.Stdout, cmd.Stderr = a.Err, a.Err
+	// With a pipe in between, Run would wait for the node that the command leaves running.
+	cmd.Stdout, cmd.Stderr = inert.Raw(a.Err), inert.Raw(a.Err)
 	if err := cmd.Run(); err != nil {
 		return fmt.Errorf("%s: %w", command, err)
 	}

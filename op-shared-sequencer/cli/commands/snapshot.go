@@ -9,9 +9,6 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	oplog "github.com/ethereum-optimism/optimism/op-service/log"
-	"github.com/ethereum-optimism/optimism/op-service/log/logcli"
-
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/snapshot"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/durable"
 )
@@ -54,10 +51,10 @@ func (a *app) createSnapshot(c *cli.Context) error {
 }
 
 func writeSnapshot(ctx context.Context, dataDir, out string, logs io.Writer) (position *snapshot.Position, _ error) {
-	l := logcli.NewLogger(logs, logcli.DefaultCLIConfig())
+	l := newLogger(logs)
 	err := durable.Write(durable.OS{}, out, func(w io.Writer) (err error) {
-		if position, err = snapshot.Create(ctx, dataDir, w, oplog.ToGeth(l)); errors.Is(err, snapshot.ErrRunning) {
-			position, err = snapshot.CreateLive(ctx, dataDir, w, oplog.ToGeth(l))
+		if position, err = snapshot.Create(ctx, dataDir, w, l); errors.Is(err, snapshot.ErrRunning) {
+			position, err = snapshot.CreateLive(ctx, dataDir, w, l)
 		}
 		return err
 	})
@@ -75,7 +72,7 @@ func (a *app) restoreSnapshot(c *cli.Context) error {
 	defer in.Close()
 	limits := snapshot.DefaultLimits
 	limits.Bytes = c.Int64(maxBytesFlag.Name)
-	position, err := snapshot.Restore(c.Context, in, c.Path(snapshotToFlag.Name), limits, oplog.ToGeth(logcli.NewLogger(a.Err, logcli.DefaultCLIConfig())))
+	position, err := snapshot.Restore(c.Context, in, c.Path(snapshotToFlag.Name), limits, newLogger(a.Err))
 	if err != nil {
 		return err
 	}

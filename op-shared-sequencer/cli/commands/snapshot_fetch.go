@@ -10,9 +10,6 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	oplog "github.com/ethereum-optimism/optimism/op-service/log"
-	"github.com/ethereum-optimism/optimism/op-service/log/logcli"
-
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/card"
@@ -46,7 +43,7 @@ func (a *app) fetchSnapshot(c *cli.Context) error {
 		return err
 	}
 	cfg := cometbft.FetchConfig{
-		MaxBytes: c.Int64(maxBytesFlag.Name), Patience: c.Duration(fetchTimeoutFlag.Name), Log: oplog.ToGeth(logcli.NewLogger(a.Err, logcli.DefaultCLIConfig())),
+		MaxBytes: c.Int64(maxBytesFlag.Name), Patience: c.Duration(fetchTimeoutFlag.Name), Log: newLogger(a.Err),
 	}
 	if c.IsSet(fetchTrustFlag.Name) {
 		if err := cfg.Trust.UnmarshalText([]byte(input.Unquote(c.String(fetchTrustFlag.Name)))); err != nil {

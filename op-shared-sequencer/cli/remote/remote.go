@@ -9,6 +9,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/inert"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
 )
 
@@ -26,6 +27,7 @@ func Commands(env program.Env, screen *program.Screen) []*cli.Command {
 
 // Run runs sharedseq and returns its exit code.
 func Run(ctx context.Context, args []string, env program.Env) int {
+	env.Out, env.Err = inert.NewWriter(env.Out), inert.NewWriter(env.Err)
 	c := program.New("sharedseq", "Look at a shared sequencer, and send bundles and intents to it", env, Commands(env, program.NewScreen(env))...)
 	unknown := c.Action
 	c.Action = func(c *cli.Context) error {

@@ -1,4 +1,5 @@
 // What a bid counts for where bundles are auctioned.
+import { inert } from './inert.js'
 import type { AuctionBid } from './types.js'
 
 /** The largest sum that was warned of. */
@@ -8,5 +9,5 @@ let warnedOf = 0n
 export function warnOfBid(bid: AuctionBid | undefined): void {
   if (!bid?.warning || bid.sum < 10n * warnedOf) return
   warnedOf = bid.sum
-  console.warn(`A far lower bid can beat this bundle: ${bid.warning}.`)
+  console.warn(`A far lower bid can beat this bundle: ${inert(bid.warning)}.`)
 }

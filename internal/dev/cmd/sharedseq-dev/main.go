@@ -15,6 +15,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/dev/command"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/dev/dump"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/inert"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input/numberflag"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/version"
 )
@@ -35,7 +36,7 @@ func main() {
 		HideHelpCommand: true, OnUsageError: dev.OnUsageError,
 	}
 	if err := app.RunContext(ctx, os.Args); err != nil {
-		fmt.Fprintln(os.Stderr, "sharedseq-dev:", err)
+		fmt.Fprintln(inert.NewWriter(os.Stderr), "sharedseq-dev:", err)
 		os.Exit(1)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/ethereum/go-ethereum/common/hexutil"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/inert"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 )
 
@@ -33,7 +34,7 @@ func WriteAccounts(b *strings.Builder, accounts []client.Account) {
 		if a.WithdrawableAt != 0 {
 			status += ", free from " + time.Unix(int64(a.WithdrawableAt), 0).UTC().Format(time.DateTime) + " UTC"
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", a.Name, Ether(a.Bond), status, Ether(a.Owed), a.Holder, a.Address)
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", inert.Line(a.Name), Ether(a.Bond), status, Ether(a.Owed), a.Holder, a.Address)
 	}
 	_ = w.Flush()
 }
