@@ -20,7 +20,7 @@ import (
 
 const (
 	poll = 500 * time.Millisecond
-	// patience is how long a transaction may be pending before it counts as stuck: over two blocks of L1.
+	// patience is how long a transaction may be pending before its fees are raised: over two blocks of L1.
 	patience = 30 * time.Second
 	// nonceReads reach several nodes of a balancer.
 	nonceReads = 4
@@ -44,6 +44,7 @@ var ErrFailed = errors.New("failed")
 // Chain is an ethclient.Client.
 type Chain interface {
 	txmgr.ETHBackend
+	TransactionByHash(ctx context.Context, hash common.Hash) (_ *types.Transaction, pending bool, _ error)
 	EstimateGasAtBlock(ctx context.Context, msg ethereum.CallMsg, block *big.Int) (uint64, error)
 }
 
@@ -89,8 +90,8 @@ func (s *Sender) Send(ctx context.Context, call Call) (common.Hash, error) {
 	return receipt.TxHash, nil
 }
 
-// findNonce takes the nonce of a stuck transaction, to replace it. That may be an earlier run's, and a repeated call behind
-// it would burn its gas, or pay twice.
+// findNonce refuses an account with a pending transaction. That may be somebody else's, which must not be replaced. Or it
+// is an earlier run's, and a repeated call behind it would burn its gas, or pay twice.
 func (s *Sender) findNonce(ctx context.Context) error {
 	// The pending nonce is read first, so that a block in between does not look like a pending transaction.
 	pending, err := s.Chain.PendingNonceAt(ctx, s.from())
@@ -100,16 +101,8 @@ func (s *Sender) findNonce(ctx context.Context) error {
 	if err := s.readNonce(ctx); err != nil || pending <= s.nonce {
 		return err
 	}
-	if pending > s.nonce+1 { // commands leave at most one
-		return fmt.Errorf("%s has %d pending transactions: wait until they are in blocks, or use an account that nothing else uses", s.from(), pending-s.nonce)
-	}
-	if !pause(ctx, patience) {
-		return fmt.Errorf("%s has a pending transaction, which may be this one: wait until it is in a block, or allow more than %s to replace it", s.from(), patience)
-	}
-	if err := s.readNonce(ctx); err != nil || pending > s.nonce {
-		return err
-	}
-	return fmt.Errorf("%s had a pending transaction, which may have done this: look up its nonce %d before you run this again", s.from(), pending-1)
+	return fmt.Errorf("%s has a pending transaction with nonce %d, which may be an earlier run's: wait until it is in a block, or cancel it with a wallet. "+
+		"Then run this again, unless that has done it", s.from(), s.nonce)
 }
 
 func (s *Sender) readNonce(ctx context.Context) error {

@@ -29,7 +29,9 @@ type market struct {
 	gas     uint64
 	pending *types.Transaction
 	mined   []*types.Transaction
-	onSend  func() error   // after a transaction has entered the mempool
+	onSend  func() error // after a transaction has entered the mempool
+	onMined func()
+	hides   bool           // the pending nonce does not count the mempool
 	reads   map[string]int // not nil: two of three answers of each method are a block behind
 }
 
@@ -50,6 +52,7 @@ func (m *market) mine() {
 	defer m.mu.Unlock()
 	if m.pending != nil && m.pending.GasFeeCap().Int64() >= m.baseFee {
 		m.mined, m.pending = append(m.mined, m.pending), nil
+		m.onMined()
 	}
 }
 
@@ -60,7 +63,7 @@ func (m *market) NonceAt(context.Context, common.Address, *big.Int) (uint64, err
 func (m *market) PendingNonceAt(context.Context, common.Address) (uint64, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.pending != nil {
+	if m.pending != nil && !m.hides {
 		return m.pending.Nonce() + 1, nil
 	}
 	return uint64(len(m.mined)), nil
@@ -99,6 +102,17 @@ func (m *market) SendTransaction(_ context.Context, tx *types.Transaction) error
 	return m.onSend()
 }
 
+func (m *market) TransactionByHash(_ context.Context, hash common.Hash) (*types.Transaction, bool, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, tx := range append([]*types.Transaction{m.pending}, m.mined...) {
+		if tx != nil && tx.Hash() == hash {
+			return tx, tx == m.pending, nil
+		}
+	}
+	return nil, false, ethereum.NotFound
+}
+
 func (m *market) TransactionReceipt(_ context.Context, hash common.Hash) (*types.Receipt, error) {
 	height := m.height("receipt")
 	m.mu.Lock()
@@ -119,10 +133,11 @@ func TestSend(t *testing.T) {
 		return types.NewTx(&types.DynamicFeeTx{Nonce: nonce, GasTipCap: big.NewInt(tip), GasFeeCap: big.NewInt(feeCap)})
 	}
 	for name, tt := range map[string]struct {
-		setUp func(m *market)
-		mined int
-		gas   uint64 // of the second call
-		err   string
+		setUp  func(m *market)
+		mined  int
+		gas    uint64 // of the second call
+		err    string
+		spared bool // a transaction that the sender has not signed is still pending
 	}{
 		"rising fees": {mined: 2, setUp: func(m *market) {
 			m.onSend = func() error { m.baseFee = min(3*m.baseFee, 27*params.GWei); return nil }
@@ -133,11 +148,16 @@ func TestSend(t *testing.T) {
 			m.onSend = sync.OnceValue(func() error { m.pending = nil; return nil })
 		}},
 		"a lagging balancer": {mined: 3, gas: 120_002, setUp: func(m *market) { m.reads, m.mined = map[string]int{}, append(m.mined, earlier(0, 1, 1)) }},
-		"stuck":              {mined: 2, setUp: func(m *market) { m.pending = earlier(0, 2000, 2000) }},
-		"stuck and too dear": {err: "underpriced", setUp: func(m *market) { m.pending = earlier(0, 50*params.GWei, 1) }},
-		"several stuck":      {err: "2 pending transactions", setUp: func(m *market) { m.pending = earlier(1, 1, 1) }},
-		"only slow":          {mined: 1, err: "may have done this", setUp: func(m *market) { m.pending = earlier(0, 1, params.GWei) }},
-		"overtaken": {mined: 1, err: "nonce too low", setUp: func(m *market) {
+		"another is stuck":   {err: "pending transaction with nonce 0", spared: true, setUp: func(m *market) { m.pending = earlier(0, 1, 1) }},
+		"another is slow":    {err: "pending transaction with nonce 0", spared: true, setUp: func(m *market) { m.pending = earlier(0, 1, params.GWei) }},
+		"another is hidden":  {err: "is not replaced", spared: true, setUp: func(m *market) { m.pending, m.hides = earlier(0, 2000, 2000), true }},
+		"another comes between the calls": {mined: 1, err: "is not replaced", spared: true, setUp: func(m *market) {
+			m.onMined = func() { m.pending = earlier(1, 1, 1) }
+		}},
+		"the owner cancels it": {err: "is not replaced", spared: true, setUp: func(m *market) {
+			m.onSend = sync.OnceValue(func() error { m.pending = earlier(0, 1, 1); return nil })
+		}},
+		"overtaken": {mined: 1, err: "is not replaced", setUp: func(m *market) {
 			m.onSend = func() error { m.pending = earlier(0, 1, params.GWei); return nil }
 		}},
 		"near Osaka's cap":   {mined: 2, gas: params.MaxTxGas, setUp: func(m *market) { m.gas = 16e6 }},
@@ -145,7 +165,7 @@ func TestSend(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
-				m := &market{baseFee: params.GWei, gas: 100_000, onSend: func() error { return nil }}
+				m := &market{baseFee: params.GWei, gas: 100_000, onSend: func() error { return nil }, onMined: func() {}}
 				tt.setUp(m)
 				ctx, cancel := context.WithTimeout(t.Context(), 200*time.Second)
 				var miner sync.WaitGroup
@@ -162,6 +182,9 @@ func TestSend(t *testing.T) {
 				cancel()
 				miner.Wait()
 				require.Len(t, m.mined, tt.mined, "%v", err)
+				if tt.spared {
+					require.Nil(t, m.pending.To())
+				}
 				if tt.err != "" {
 					require.ErrorContains(t, err, tt.err)
 					return
