@@ -4,6 +4,7 @@
 //   - interoptest: upstream's verifier.
 //   - marktest: marks for bundles.
 //   - handovertest: peers of a node that stands by.
+//   - firstregistry: an operator registry of version 1.
 //   - vectors: checks against the specification's vectors.
 //   - bubble: a fake clock that the race detector survives.
 //   - freeport: reserved ports.

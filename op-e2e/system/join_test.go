@@ -48,7 +48,7 @@ func (j *joining) options(operator int, o *service.Options) {
 // of another one's data and posts a bond. That one is paid and leaves.
 func join(s *scenario, j *joining) {
 	s.step("from genesis", func(s *scenario) { joinsFromGenesis(s, s.Joiner(0), j.joined[0]) })
-	registry := s.adoptsRegistry("2")
+	registry := s.adoptsRegistry()
 	s.step("from a snapshot", func(s *scenario) { joinsFromSnapshot(registry.with(s), s.Joiner(1), j.joined[1]) })
 	decrypts := func(holders int) {
 		s.awaitHolders(holders)

@@ -50,7 +50,7 @@ func TestMixedVersions(t *testing.T) {
 	status, _ := s.cli("", "status", "--rpc", s.SharedSequencerURL(), "--node-rpc", s.NodeURL())
 	require.Contains(t, status, "operator-3", "today's command reads an operator of the release")
 	if spoken >= protocol.V2 {
-		s.adoptsRegistry("1").joins(s.Operator(1))
+		s.adoptsFirstRegistry().joins(s.Operator(1))
 	}
 	exchange := func(i int) {
 		s.whileBundlesRun(s.Operator((i+1)%len(old)), func() {

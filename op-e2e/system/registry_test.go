@@ -20,7 +20,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/l1/stake"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/firstregistry"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/commands"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -74,11 +78,33 @@ func (b *bonded) balance(a common.Address) *big.Int {
 	return wei
 }
 
-// adoptsRegistry deploys a registry of a version, and has the set follow it.
-func (s *scenario) adoptsRegistry(version string) *bonded {
+// adoptsRegistry deploys a registry and has the set follow it, without naming a version. Nobody can approve it as another.
+func (s *scenario) adoptsRegistry() *bonded {
 	b := &bonded{scenario: s, l1: s.dial(s.L1().HTTP()), since: s.slotNow()}
-	b.address = b.addressAfter("The registry is at", b.must(s.l1User(registryOwner).Key, "deploy", "--registry-version", version, "--bond-per-power", "20", "--unbonding-delay", "2s", "--pay-period", "1s"))
-	id := s.proposeParams("registry="+b.address, "registry-version="+version)
+	b.address = b.addressAfter("The registry is at", b.must(s.l1User(registryOwner).Key, "deploy", "--bond-per-power", "20", "--unbonding-delay", "2s", "--pay-period", "1s"))
+	for _, wrong := range [][]string{{"registry=" + b.address, "registry-version=1"}, {"registry=" + s.fresh().Address.Hex()}} {
+		_, code := s.cli("", append([]string{"operators", "propose", "--rpc", s.SharedSequencerURL(), "--key-file", s.keyFile(0), "params"}, wrong...)...)
+		require.Equal(s.t, commands.ExitFailed, code, wrong)
+	}
+	b.isAdopted()
+	s.awaitParams("registry-version", "2")
+	return b
+}
+
+// adoptsFirstRegistry is for a set that a release has given one of version 1.
+func (s *scenario) adoptsFirstRegistry() *bonded {
+	b := &bonded{scenario: s, l1: s.dial(s.L1().HTTP()), since: s.slotNow()}
+	operator := must.Get(client.Dial(s.ctx, s.SharedSequencerURL()))
+	defer operator.Close()
+	newest := must.Get(operator.WaitCertificate(s.ctx, client.CertificateArgs{}))
+	terms := stake.Terms{BondPerPower: (*hexutil.Big)(ether(20)), MaxPower: 1, UnbondingDelay: 2, ExitTimeout: 3600, PayPeriod: 1}
+	b.address = must.Get(firstregistry.Deploy(s.ctx, b.l1, s.l1User(registryOwner).Key, &newest.Certificate, terms)).Hex()
+	return b.isAdopted("registry-version=1")
+}
+
+func (b *bonded) isAdopted(more ...string) *bonded {
+	s := b.scenario
+	id := s.proposeParams(append(more, "registry="+b.address)...)
 	for i := 1; i < len(s.Operators()); i++ {
 		s.approveAmendment(id, i)
 	}

@@ -3,7 +3,6 @@ package stake
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -44,8 +44,10 @@ func (c Contract) Entries(ctx context.Context, from uint64) (entries []operators
 
 // WatchConfig configures a Watch.
 type WatchConfig struct {
-	Set   common.Hash
-	Clock clock.Clock
+	Set common.Hash
+	// Params returns the set's parameters in force.
+	Params func() protocol.Params
+	Clock  clock.Clock
 	// Interval is the time between two reads. Operators see an L1 block as final within two of them.
 	Interval time.Duration
 	// Report receives the outcome of each read.
@@ -57,8 +59,9 @@ type Watch struct {
 	cfg WatchConfig
 
 	mu       sync.Mutex
+	l1       Caller // nil until Run
 	registry common.Address
-	ours     bool // the registry is for this set
+	fits     protocol.Params // with which the registry was last found to be the set's
 	taken    uint64
 	count    uint64
 	entries  []operators.Entry // from taken on
@@ -74,7 +77,7 @@ func (w *Watch) Follow(registry common.Address, taken uint64) {
 	defer w.mu.Unlock()
 	done := uint64(len(w.entries))
 	if registry != w.registry {
-		w.ours, w.count = false, 0
+		w.count = 0
 	} else if taken >= w.taken {
 		done = min(done, taken-w.taken)
 	}
@@ -105,6 +108,9 @@ const readTimeout = 30 * time.Second
 
 // Run reads until ctx ends. Without a registry it does not ask L1.
 func (w *Watch) Run(ctx context.Context, l1 Caller) {
+	w.mu.Lock()
+	w.l1 = l1
+	w.mu.Unlock()
 	for w.cfg.Clock.SleepCtx(ctx, w.cfg.Interval) == nil {
 		reading, cancel := context.WithTimeout(ctx, readTimeout)
 		err := w.read(reading, l1)
@@ -117,13 +123,17 @@ func (w *Watch) Run(ctx context.Context, l1 Caller) {
 
 func (w *Watch) read(ctx context.Context, l1 Caller) error {
 	w.mu.Lock()
-	c, ours, from := Contract{L1: l1, Address: w.registry}, w.ours, w.taken
+	c, fits, from := Contract{L1: l1, Address: w.registry}, w.fits, w.taken
 	w.mu.Unlock()
-	if c.Address == (common.Address{}) {
+	params := w.cfg.Params()
+	if c.Address == (common.Address{}) || c.Address != params.Registry { // in the second case, Follow is about to be called
 		return nil
 	}
-	if !ours {
-		if err := c.CheckSet(ctx, w.cfg.Set); err != nil {
+	if params != fits {
+		if err := checkAdoption(ctx, l1, w.cfg.Set, params); errors.Is(err, ErrOtherVersion) {
+			w.forget()
+			return err
+		} else if err != nil {
 			return err
 		}
 	}
@@ -138,7 +148,7 @@ func (w *Watch) read(ctx context.Context, l1 Caller) error {
 	if c.Address != w.registry || from > w.taken {
 		return nil
 	}
-	w.ours, w.count = true, count
+	w.fits, w.count = params, count
 	// The newest answer counts, so that a wrong one does not outlast its L1 node. Callers may hold the old slices.
 	entries = entries[min(uint64(len(entries)), w.taken-from):]
 	seen := make([]time.Time, len(entries))
@@ -152,14 +162,9 @@ func (w *Watch) read(ctx context.Context, l1 Caller) error {
 	return nil
 }
 
-// ErrOtherSet says that a registry was deployed for another set.
-var ErrOtherSet = errors.New("it is the registry of another set")
-
-// CheckSet says whether the contract is a registry of this set.
-func (c Contract) CheckSet(ctx context.Context, set common.Hash) error {
-	id, err := c.SetID(ctx)
-	if err == nil && id != set {
-		return fmt.Errorf("%s: %w: %s, expected %s", c.Address, ErrOtherSet, id, set)
-	}
-	return err
+// forget drops the entries, so that this operator neither proposes nor accepts them.
+func (w *Watch) forget() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.fits, w.entries, w.seen = protocol.Params{}, nil, nil
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 )
 
 type listedEntry struct {
@@ -27,11 +28,12 @@ type listedEntry struct {
 
 // listing is an L1 with a registry, of whose entries only some are final. final below 0: not even its deployment is.
 type listing struct {
-	set   common.Hash
-	all   []listedEntry
-	final int
-	down  bool
-	calls int
+	set    common.Hash
+	all    []listedEntry
+	final  int
+	down   bool
+	second bool
+	calls  int
 }
 
 func (l *listing) CallContract(_ context.Context, call ethereum.CallMsg, block *big.Int) ([]byte, error) {
@@ -49,6 +51,10 @@ func (l *listing) CallContract(_ context.Context, call ethereum.CallMsg, block *
 		return nil, errors.New("down")
 	case funcSetID.DecodeArgs(call.Data) == nil:
 		return l.set[:], nil
+	case funcTerms.DecodeArgs(call.Data) == nil && l.second:
+		return make([]byte, 6*common.HashLength), nil
+	case funcTerms.DecodeArgs(call.Data) == nil:
+		return make([]byte, 5*common.HashLength), nil
 	case funcEntries.DecodeArgs(call.Data, &from, &most) == nil:
 		return funcEntries.Returns.Pack(visible[from:min(from+most, uint64(len(visible)))])
 	}
@@ -62,7 +68,7 @@ func TestWatch(t *testing.T) {
 	}
 	l1.all[1].Name, l1.all[1].Node = strings.Repeat("n", 51), "id@\nhost"
 	now := clock.NewDeterministicClock(time.Unix(0, 0))
-	w := NewWatch(WatchConfig{Set: l1.set, Clock: now, Interval: time.Second})
+	w := NewWatch(WatchConfig{Set: l1.set, Params: func() protocol.Params { return protocol.Params{Registry: registry} }, Clock: now, Interval: time.Second})
 	read := func() error { return w.read(t.Context(), l1) }
 	has := func(from uint64, final, settled int) []operators.Entry {
 		t.Helper()
@@ -103,7 +109,29 @@ func TestWatch(t *testing.T) {
 
 	w.Follow(common.Address{3}, 0)
 	l1.set[0]++
-	require.ErrorIs(t, read(), ErrOtherSet)
 	registry = common.Address{3}
+	require.ErrorIs(t, read(), ErrOtherSet)
 	has(0, 0, 0)
+}
+
+// An earlier release let a set adopt a registry as the other version.
+func TestNoEntryIsTakenAsTheWrongVersion(t *testing.T) {
+	for right, wrong := range map[uint64]uint64{0: protocol.RegistryV2, protocol.RegistryV2: 0} {
+		l1 := &listing{all: make([]listedEntry, 2), final: 2, second: right == protocol.RegistryV2}
+		params := protocol.Params{Registry: common.Address{1}}
+		w := NewWatch(WatchConfig{Params: func() protocol.Params { return params }, Clock: clock.SystemClock})
+		w.Follow(params.Registry, 0)
+		for _, version := range []uint64{wrong, right, wrong, right} {
+			params.RegistryVersion = version
+			err := w.read(t.Context(), l1)
+			entries, _ := w.Final(params.Registry, 0)
+			if version == right {
+				require.NoError(t, err)
+				require.Len(t, entries, 2)
+			} else {
+				require.ErrorIs(t, err, ErrOtherVersion)
+				require.Empty(t, entries)
+			}
+		}
+	}
 }

@@ -59,7 +59,7 @@ func Open(ctx context.Context, l1 Caller, address common.Address) (*Registry, er
 	t := &r.Terms
 	t.BondPerPower = new(hexutil.Big)
 	answer, err := r.readRaw(ctx, funcTerms, nil, t.BondPerPower.ToInt(), &t.MaxPower, &t.UnbondingDelay, &t.ExitTimeout, &t.PayPeriod)
-	r.Second = len(answer) > len(funcTerms.Returns)*common.HashLength // its version follows the terms
+	r.Second = isSecond(answer)
 	if err == nil {
 		r.Set, err = r.SetID(ctx)
 	}
@@ -71,6 +71,9 @@ func Open(ctx context.Context, l1 Caller, address common.Address) (*Registry, er
 	}
 	return r, err
 }
+
+// isSecond reads the answer of terms(), which a second registry follows with its version.
+func isSecond(terms []byte) bool { return len(terms) > len(funcTerms.Returns)*common.HashLength }
 
 // Owner returns the owner of a registry or of a SystemConfig.
 func (c Contract) Owner(ctx context.Context) (owner common.Address, err error) {

@@ -93,7 +93,7 @@ func amend(ctx context.Context, operator *rpc.Client, status *client.Status, ass
 		known = append(known, uint64(c.ChainID))
 	}
 	if err == nil {
-		p, err = p.With(assignments...)
+		p, err = withAssignments(p, assignments)
 	}
 	if err == nil && uint64(now.Version) < protocol.V3 && p.Version >= protocol.V3 && status.Ordering != nil {
 		p, err = p.WithOrdering(orderingOf(status.Ordering)).With(assignments...) // the flags become parameters
@@ -111,6 +111,20 @@ func amend(ctx context.Context, operator *rpc.Client, status *client.Status, ass
 		return operators.Amendment{}, usageError("params: %w", err)
 	}
 	return operators.Amendment{Revision: uint64(now.Revision) + 1, Params: p, Force: force}, nil
+}
+
+// withAssignments gives another registry the version that deploy makes, unless the assignments name one. op-node refuses
+// to pass on an approval whose version is not the one on L1.
+func withAssignments(before protocol.Params, assignments []string) (protocol.Params, error) {
+	p, err := before.With(assignments...)
+	if err != nil || p.Registry == before.Registry {
+		return p, err
+	}
+	p.RegistryVersion = 0
+	if p.Registry != (common.Address{}) && p.Version >= protocol.V3 {
+		p.RegistryVersion = protocol.RegistryV2
+	}
+	return p.With(assignments...)
 }
 
 func orderingOf(o *client.Ordering) protocol.Ordering {

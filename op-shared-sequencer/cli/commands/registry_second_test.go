@@ -13,13 +13,14 @@ import (
 func TestSecondRegistry(t *testing.T) {
 	w, erin, next := newRegistryWorld(t), newJoiner(t), newJoiner(t)
 	w.set.handOver(erin.key)
-	byDefault := w.as(w.owner, "deploy")
-	require.Contains(t, byDefault.err, "Prefer --registry-version 2")
-	w.adopt(byDefault.ok(t))
+	w.adoptFirst("32", 1)
 	w.as(w.holder, "replace", next.flags(erin.hex)...).fails(t, ExitFailed, "is of version 1, and cannot replace keys")
 	w.as(w.owner, "deploy-verifier").fails(t, ExitFailed, "is of version 1")
-	w.as(w.owner, "deploy", "--registry-version", "3").fails(t, ExitUsage, "expected 1 or 2")
-	w.adopt(w.as(w.owner, "deploy", "--registry-version", "2", "--bond-per-power", "20").ok(t))
+	w.as(w.owner, "deploy", "--registry-version", "1").fails(t, ExitUsage, "only version 2")
+	w.adopt(w.as(w.owner, "deploy", "--bond-per-power", "20").ok(t))
+	again := w.as(w.owner, "deploy", "--registry-version", "2", "--bond-per-power", "20").ok(t)
+	require.NotContains(t, again, "done:")
+	require.Contains(t, again, w.registry)
 	require.Regexp(t, "(?s)registry-version=2.*next after a payment", w.run("show").ok(t))
 
 	w.work(0)
@@ -81,7 +82,7 @@ func TestSecondRegistry(t *testing.T) {
 func TestVerifierNeedsABondForAllPower(t *testing.T) {
 	w, erin := newRegistryWorld(t), newJoiner(t)
 	w.set.handOverWith(2, erin.key)
-	w.adopt(w.as(w.owner, "deploy", "--registry-version", "2", "--bond-per-power", "20", "--max-power", "2").ok(t))
+	w.adopt(w.as(w.owner, "deploy", "--bond-per-power", "20", "--max-power", "2").ok(t))
 	w.as(w.owner, "allow", erin.hex).ok(t)
 	w.as(w.holder, "join", erin.flags("--bond", "39")...).ok(t)
 	w.work(0)

@@ -61,9 +61,9 @@ func TestSharesHoldFees(t *testing.T) {
 		require.NoError(t, err)
 		return text
 	}
-	w.adopt(w.as(w.owner, "deploy").ok(t))
+	w.adoptFirst("32", 1)
 	require.Empty(t, atRisk(share(small)), "the first version fits a withdrawal's gas")
-	w.adopt(w.as(w.owner, "deploy", "--registry-version", "2").ok(t))
+	w.adopt(w.as(w.owner, "deploy").ok(t))
 	w.work(0)
 
 	registry := stake.Registry{Distributor: stake.Contract{L1: w.l1.Client, Address: w.show().Distributor}}

@@ -81,7 +81,7 @@ func TestRegistryInStatus(t *testing.T) {
 	require.NotContains(t, status()+status("--json"), "registry")
 	require.Zero(t, l1.calls.Load())
 
-	w.adopt(w.as(w.owner, "deploy").ok(t))
+	w.adoptFirst("32", 1)
 	require.Contains(t, status(), "has not read the bonds")
 	w.as(w.owner, "allow", erin.hex).ok(t)
 	w.as(w.holder, "join", erin.flags("--bond", "32.5")...).ok(t)

@@ -29,10 +29,7 @@ func deadURL() string {
 func TestRegistryOperatorJoinsIsPaidAndLeaves(t *testing.T) {
 	w, erin, founder := newRegistryWorld(t), newJoiner(t), newL1Account(t)
 	w.run("show").fails(t, ExitFailed, "the set has adopted no registry")
-	w.adopt(w.as(w.owner, "deploy", "--bond-per-power", "2", "--max-power", "3").ok(t))
-	again := w.as(w.owner, "deploy", "--bond-per-power", "2", "--max-power", "3").ok(t)
-	require.NotContains(t, again, "done:")
-	require.Contains(t, again, w.registry)
+	w.adoptFirst("2", 3)
 
 	w.as(w.holder, "join", erin.flags("--bond", "2")...).fails(t, ExitFailed, "is not on the allow-list")
 	w.as(w.holder, "allow", erin.hex).fails(t, ExitFailed, w.holder.address.Hex()+" does not own the registry")

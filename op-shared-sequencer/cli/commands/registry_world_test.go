@@ -7,7 +7,6 @@ import (
 	"net/http/httptest"
 	"regexp"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 
@@ -24,8 +23,10 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/stamp"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/l1/stake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/l1/transact"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/signers/keys"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/firstregistry"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/testchain"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 )
@@ -106,6 +107,15 @@ func wei(t *testing.T, amount string) *big.Int {
 
 func (w *registryWorld) run(command string, args ...string) result {
 	w.t.Helper()
+	if slices.Contains([]string{"join", "update", "consent"}, command) && w.registry != "" {
+		args = append([]string{"--registry", w.registry}, args...)
+	}
+	return w.runOnHearsay(command, args...)
+}
+
+// runOnHearsay leaves it to the RPC to name the registry.
+func (w *registryWorld) runOnHearsay(command string, args ...string) result {
+	w.t.Helper()
 	return run(w.t, slices.Concat([]string{"registry", command, "--l1", w.l1.URL, "--rpc", w.rpcURL}, args)...)
 }
 
@@ -157,11 +167,20 @@ func (w *registryWorld) balance(a common.Address) string {
 
 // adopt does what the output of deploy says.
 func (w *registryWorld) adopt(output string) {
-	w.registry = regexp.MustCompile(`params registry=(0x\w+)`).FindStringSubmatch(output)[1]
-	w.set.change(func() {
-		w.set.standing.Registry = common.HexToAddress(w.registry)
-		w.set.timed = strings.Contains(output, "registry-version=2")
-	})
+	w.follow(regexp.MustCompile(`params registry=(0x\w+)`).FindStringSubmatch(output)[1], true)
+}
+
+// adoptFirst deploys a registry of version 1, as earlier releases did, with the default terms but for these.
+func (w *registryWorld) adoptFirst(bondPerPower string, maxPower uint32) {
+	terms := stake.Terms{BondPerPower: (*hexutil.Big)(wei(w.t, bondPerPower)), MaxPower: maxPower, UnbondingDelay: 14 * 86400, ExitTimeout: 60 * 86400, PayPeriod: 86400}
+	address, err := firstregistry.Deploy(w.t.Context(), w.l1.Client, w.owner.key, &w.set.Registry().Certified.Certificate, terms)
+	require.NoError(w.t, err)
+	w.follow(address.Hex(), false)
+}
+
+func (w *registryWorld) follow(registry string, second bool) {
+	w.registry = registry
+	w.set.change(func() { w.set.standing.Registry, w.set.timed = common.HexToAddress(registry), second })
 }
 
 // work lets the set certify, at L1's time, that it has taken so many entries, and that its members have more points.

@@ -16,7 +16,7 @@ import (
 // Flags of all commands, and of all that send.
 var (
 	l1Flag       = &cli.StringFlag{Name: "l1", Usage: "URL of L1's RPC.", DefaultText: "that of the operator in --dir", EnvVars: program.EnvVars("l1")}
-	registryFlag = &cli.StringFlag{Name: "registry", Usage: "Address of the operator registry, or the file of deploy --out. With it the command does not have to trust the RPC's.", DefaultText: "ask --rpc", EnvVars: program.EnvVars("registry")}
+	registryFlag = &cli.StringFlag{Name: "registry", Usage: "Address of the operator registry, or the file of deploy --out. To send a bond you need it, unless --rpc is the operator in --dir.", DefaultText: "ask --rpc", EnvVars: program.EnvVars("registry")}
 	timeoutFlag  = &cli.DurationFlag{Name: program.TimeoutFlag.Name, Usage: "How long to wait for the answers, and for each transaction.", Value: 3 * time.Minute, EnvVars: program.TimeoutFlag.EnvVars}
 	keyFlag      = &cli.PathFlag{Name: "key-file", Usage: "File with the private key of the account that sends on L1: hex, or protected.", TakesFile: true, EnvVars: program.EnvVars("key-file")}
 	passwordFlag = &cli.PathFlag{Name: "password-file", Usage: "File whose first line is the password of that key. Without it, the command asks on a terminal.", TakesFile: true, EnvVars: program.EnvVars("password-file")}

@@ -35,7 +35,7 @@ var (
 	delayFlag     = &cli.StringFlag{Name: "unbonding-delay", Usage: "From an operator's certified removal to its withdrawal: the time for evidence.", Value: "14d"}
 	exitFlag      = &cli.StringFlag{Name: "exit-timeout", Usage: "From leaving to the withdrawal, if the set certifies no removal.", Value: "60d"}
 	periodFlag    = &cli.StringFlag{Name: "pay-period", Usage: "The minimum time between two distributions of the pot.", Value: "1d"}
-	versionFlag   = &cli.Uint64Flag{Name: "registry-version", Usage: "2 for a registry that backs certificates, pays by source and can replace keys. It takes protocol version 3.", Value: 1}
+	versionFlag   = &cli.Uint64Flag{Name: "registry-version", Value: protocol.RegistryV2, Hidden: true} // scripts ask for what always holds
 	outFlag       = &cli.PathFlag{Name: "out", Usage: "A .json file to write the address to, for --registry."}
 	artifactsFlag = &cli.PathFlag{Name: "artifacts", Usage: "Directory with the contracts' forge artifacts.", DefaultText: "those that this program carries, or else the checkout's", EnvVars: program.EnvVars("artifacts")}
 
@@ -43,6 +43,9 @@ var (
 )
 
 func deploy(r *run) (*plan, error) {
+	if version := r.c.Uint64(versionFlag.Name); version != protocol.RegistryV2 {
+		return nil, program.UsageError("--%s: %d: deploy makes only version 2, as anybody can erase the pay in version 1: leave the flag out", versionFlag.Name, version)
+	}
 	terms, err := r.terms()
 	if err != nil {
 		return nil, err
@@ -59,15 +62,7 @@ func deploy(r *run) (*plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	contract, adoption := "OperatorRegistry", ""
-	switch version := r.c.Uint64(versionFlag.Name); version {
-	case 1:
-	case protocol.RegistryV2:
-		contract, adoption = "OperatorRegistryV2", " registry-version=2"
-	default:
-		return nil, program.UsageError("--%s: %d: expected 1 or 2", versionFlag.Name, version)
-	}
-	registry, err := r.initCode(contract)
+	registry, err := r.initCode("OperatorRegistryV2")
 	if err != nil {
 		return nil, err
 	}
@@ -81,25 +76,17 @@ func deploy(r *run) (*plan, error) {
 	if err := checkFounders(newest.Signers.Members, uint64(terms.MaxPower)); err != nil {
 		return nil, err
 	}
-	if _, timed := stamp.Time(newest.Statement.Extension); timed && adoption == "" {
-		adoption = " registry-version=1"
-	}
 	verifier = verifier.With(newest.Signers.Trust(newest.Statement.Set).VerifierArgs())
 	registry = registry.With(stake.RegistryArgs(owner, verifier.Address(), terms))
 	p := planOf()
 	if err := r.create(p, "the verifier", verifier); err != nil {
 		return nil, err
 	}
-	if r.c.Uint64(versionFlag.Name) == protocol.RegistryV2 {
-		if err := r.createParts(p, registry.Address(), verifier.Address(), terms); err != nil {
-			return nil, err
-		}
+	if err := r.createParts(p, registry.Address(), verifier.Address(), terms); err != nil {
+		return nil, err
 	}
 	if err := r.create(p, "the registry", registry); err != nil {
 		return nil, err
-	}
-	if len(p.calls) > 0 && !r.c.IsSet(versionFlag.Name) { // the default stays, so that an earlier release's command finds the same address
-		fmt.Fprintln(r.Err, "warning: this registry is of version 1, which cannot replace keys or back certificates. Prefer --registry-version 2: see docs/registry.md#adopt-a-registry")
 	}
 	if out != "" {
 		p.finish = func() error {
@@ -114,10 +101,10 @@ func deploy(r *run) (*plan, error) {
 %[3]sEach operator checks it at its own node:
   op-shared-sequencer registry show --registry %[1]s
 Then each runs registry join --adopt. Or one proposes to adopt it, and the others approve:
-  op-shared-sequencer operators propose --key-file <operator key> params registry=%[1]s%[4]s`, registry.Address(), newest.Statement.Set, &signers, adoption), nil
+  op-shared-sequencer operators propose --key-file <operator key> params registry=%[1]s`, registry.Address(), newest.Statement.Set, &signers), nil
 }
 
-// createParts deploys ahead what a second registry's constructor would, so that each call fits a node's default cap on gas.
+// createParts deploys ahead what the registry's constructor would, so that each call fits a node's default cap on gas.
 func (r *run) createParts(p *plan, registry, verifier common.Address, terms stake.Terms) error {
 	if has, err := r.hasCode(registry); has || err != nil {
 		return err
@@ -192,7 +179,7 @@ func (r *run) needsSecond(lacks string) error {
 	if r.registry.Second {
 		return nil
 	}
-	return fmt.Errorf("registry %s is of version 1, and %s: see `registry deploy --%s 2`", r.registry.Address, lacks, versionFlag.Name)
+	return fmt.Errorf("registry %s is of version 1, and %s: move to a new one (docs/registry.md#move-to-another-registry)", r.registry.Address, lacks)
 }
 
 // checkFounders refuses a most power with which one of today's operators becomes a quorum, while they bond in full one after the other.

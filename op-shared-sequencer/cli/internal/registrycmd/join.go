@@ -122,6 +122,7 @@ func (r *run) readConsent(path string) (*stake.Consent, error) {
 		return nil, fmt.Errorf("--%s is for holder %s and registry %s on chain %d: expected one for holder %s and registry %s on chain %d",
 			consentFlag.Name, consent.Holder, consent.Registry, consent.L1ChainID, r.from, r.registry.Address, r.l1ID)
 	}
+	r.hearsay = false // the operator has named it too
 	return &consent, nil
 }
 
@@ -132,6 +133,9 @@ func printConsent(r *run) error {
 	}
 	consent, err := r.signConsent(holder)
 	if err != nil {
+		return err
+	}
+	if err := r.checkNamed(); err != nil { // the holder relies on it
 		return err
 	}
 	return r.PrintJSON(consent)

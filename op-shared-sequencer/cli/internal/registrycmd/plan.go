@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/ethereum/go-ethereum/common"
 
@@ -57,6 +58,10 @@ func (r *run) try(calls []transact.Call) error {
 }
 
 func (r *run) carryOut(p *plan) error {
+	pays := slices.ContainsFunc(p.calls, func(c transact.Call) bool { return c.Value != nil && c.Value.Sign() > 0 })
+	if err := r.checkNamed(); pays && err != nil {
+		return err
+	}
 	checked, err := transact.Simulate(r.ctx, r.l1, r.from, p.calls)
 	if err != nil {
 		return err

@@ -47,6 +47,8 @@ type run struct {
 	node     *client.Client  // see operator
 	nodeCtx  context.Context // ends before ctx, so that a silent operator leaves time for what needs only L1
 	registry *stake.Registry
+	// hearsay says that only a stranger's RPC has named the registry. Any contract can answer as a registry does.
+	hearsay bool
 }
 
 func (r *run) close() {
@@ -114,12 +116,27 @@ func (r *run) connect() error {
 		if err != nil {
 			return fmt.Errorf("no --%s, and %w", registryFlag.Name, err)
 		}
-		address = followed.Address
+		address, r.hearsay = followed.Address, !r.asksOwnNode()
 	}
 	if r.registry, err = stake.Open(r.ctx, r.l1, address); err != nil {
 		return fmt.Errorf("found no registry at %s on chain %d: check the address and --%s: %w", address, r.l1ID, l1Flag.Name, err)
 	}
 	return nil
+}
+
+// asksOwnNode says whether --rpc is the operator whose settings are in --dir.
+func (r *run) asksOwnNode() bool {
+	settings, err := installed.Read(r.c.Path(dirFlag))
+	return err == nil && r.c.String(program.RPCFlag.Name) == installed.Sequencer.URL(settings)
+}
+
+// checkNamed comes before anything that directs ether to the registry.
+func (r *run) checkNamed() error {
+	if !r.hearsay {
+		return nil
+	}
+	return program.UsageError("--%s: missing, and --%s is not the operator in --%s, so its word that the registry is at %s could cost the bond: "+
+		"get the address from the set's operators, and pass it", registryFlag.Name, program.RPCFlag.Name, dirFlag, r.registry.Address)
 }
 
 // operator connects only when it is needed: a holder gets its bond back from a dead set too.

@@ -100,9 +100,7 @@ func (s *shown) write(w io.Writer) error {
 	}
 	t := s.Terms
 	line("registry", "%s, for set %s", s.Address, s.Set)
-	if s.Version > 1 {
-		line("version", "the set adopts it with registry-version=%d", s.Version)
-	}
+	line("version", "the set adopts it with registry-version=%d", s.Version)
 	line("owner", "%s; %s", s.Owner, map[bool]string{true: "anybody may join", false: "it decides who may join"}[s.Open])
 	line("bond", "%s for each unit of power, up to power %d", input.FormatEther(t.BondPerPower.ToInt()), t.MaxPower)
 	line("unbonding", "%s after a certified exit, or else %s after leaving", seconds(t.UnbondingDelay), seconds(t.ExitTimeout))
