@@ -8,7 +8,7 @@ import (
 
 // Flags that say what fault proofs need of this node.
 var (
-	ProofsStrict = &cli.BoolFlag{Name: "shared-sequencer.fault-proofs.strict", EnvVars: env("FAULT_PROOFS_STRICT"), Hidden: true, Category: Category}
+	ProofsStrict = retired("fault-proofs.strict")
 	NoChallenger = &cli.BoolFlag{
 		Name:     "shared-sequencer.fault-proofs.no-challenger",
 		Usage:    "No op-challenger or op-dispute-mon asks this node, so it needs no history of safe heads.",
