@@ -39,6 +39,7 @@ func TestAdopting(t *testing.T) {
 	stop()
 	stopStock[chainB]()
 	stop = a.startOwnNode(append(a.ownArgs(a.clients), "--shared-sequencer.engines.public=902="+a.clients[chainB].WS()), chainA, chainB)
+	a.ask(chainA, nil, "admin_startSequencer", last[chainA]) // our op-node remembers the stop
 	a.restartBatchers(chainA, chainB)
 	a.goesOn(last)
 	a.until("status to find nothing wrong", func(context.Context) (bool, error) {
@@ -210,7 +211,7 @@ func (a *adoption) restartBatchers(chains ...uint64) {
 func (a *adoption) genesisFile(name string) string { return filepath.Join(a.GenesisDir(), name) }
 
 // ask calls a chain's op-node, as soon as it answers.
-func (a *adoption) ask(chain uint64, into any, method string) {
+func (a *adoption) ask(chain uint64, into any, method string, args ...any) {
 	a.t.Helper()
 	a.until(fmt.Sprintf("%s of chain %d", method, chain), func(ctx context.Context) (bool, error) {
 		c, err := gethrpc.DialContext(ctx, a.rollup[chain])
@@ -218,7 +219,7 @@ func (a *adoption) ask(chain uint64, into any, method string) {
 			return false, err
 		}
 		defer c.Close()
-		return true, c.CallContext(ctx, into, method)
+		return true, c.CallContext(ctx, into, method, args...)
 	})
 }
 

@@ -23,7 +23,7 @@ func (a *adoption) adoptAlone(stopStock func()) (stop func()) {
 	a.t.Cleanup(replica.Kill)
 	args := append(a.ownArgs(map[uint64]*devnet.Geth{chainA: a.clients[chainA], chainB: replica}), "--shared-sequencer.chains=901")
 	out, code := a.cli("", append([]string{"check-config", "--online", "--"}, args...)...)
-	require.Equal(a.t, commands.ExitOK, code, out)
+	require.Equal(a.t, commands.ExitFailed, code, out)
 	require.Contains(a.t, out, "set --shared-sequencer.same-slot-messages to false")
 	require.Contains(a.t, out, "set --shared-sequencer.external-messages to a safety level")
 	args = append(args, "--shared-sequencer.same-slot-messages=false", "--shared-sequencer.external-messages=safe")

@@ -41,6 +41,7 @@ var (
 	stepStopOurs       = guideStep{"Roll back", 0}
 	stepHandBack       = guideStep{"Roll back", 1}
 	stepCompare        = guideStep{"Roll back", 2}
+	stepResume         = guideStep{"Roll back", 3}
 	stepFallBack       = guideStep{"Fall back to upstream's sequencer", 0}
 	stepCheckContracts = guideStep{"Share the contracts on L1", 0}
 	stepPrintMigration = guideStep{"Share the contracts on L1", 1}
@@ -79,7 +80,7 @@ func readGuide(t *testing.T) map[guideStep]string {
 		at.index++
 	}
 	tested := map[guideStep]bool{{"Rehearse it", 0}: true}
-	for _, step := range append(rehearsed(t), stepFallBack, stepLagoon, stepLeaveSet) {
+	for _, step := range append(rehearsed(t), stepResume, stepFallBack, stepLagoon, stepLeaveSet) {
 		tested[step] = true
 	}
 	require.ElementsMatch(t, slices.Collect(maps.Keys(tested)), slices.Collect(maps.Keys(steps)), "a test runs each block of the guide")

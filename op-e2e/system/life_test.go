@@ -81,6 +81,7 @@ func TestLifeOfAChain(t *testing.T) {
 	s.follow(stepStopOurs, first.vars(chainA).with("OP_SHARED_SEQUENCER_NODE_RPC", first.nodeURL()))
 	s.stop(first.name)
 	s.follow(stepHandBack, first.vars(chainA))
+	first.rolledBack = chainA
 	s.startOld(chainA)
 	d.holds("after the rollback", s.oldURL(chainA), d.onOldNode())
 	s.follow(stepCompare, first.vars(chainA))
@@ -200,6 +201,9 @@ func (m *machine) becomeSet() (second, follower *machine) {
 	m.follow(stepMoveLedger, shellVars{"DATA_DIR": m.name})
 	for _, node := range all {
 		node.startNode(stepJoinSet, node.vars(chainA).with("SET_FLAGS", setFlags[node]))
+	}
+	for _, id := range m.chains {
+		m.resume(id)
 	}
 	follower.feedBatchers()
 	for _, node := range all {

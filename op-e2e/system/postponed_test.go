@@ -41,6 +41,10 @@ func TestPostponedFork(t *testing.T) {
 				for _, n := range node.Nodes {
 					n.Rollup.LagoonTime = new(n.Rollup.TimestampForBlock(falseBlock))
 				}
+				for id, e := range node.SharedSequencer.Engines { // clients that told their later time would stop the chains
+					e.Public = localURL(freePort(t))
+					node.SharedSequencer.Engines[id] = e
+				}
 			}
 		}
 	})

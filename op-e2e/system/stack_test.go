@@ -49,8 +49,12 @@ type machine struct {
 	more   string   // further flags of it
 	// followed is one of the chains that it does not sequence, or 0.
 	followed uint64
+	// rolledBack is a chain that it has stopped and given back, or 0.
+	rolledBack uint64
 	// filter is the URL that an op-reth's pool asks about executing messages. Empty: our op-node, as the guide has it.
 	filter string
+	// clientFlags are further ones of the next client that starts.
+	clientFlags string
 }
 
 // newStack starts L1. The chains have contracts of their own and no Lagoon, unless change says otherwise.
@@ -133,6 +137,7 @@ func (m *machine) sharedURL() string             { return localURL(m.port(m.name
 func (m *machine) startClients(chains ...uint64) {
 	for _, id := range chains {
 		name := m.client(id)
+		m.stop(name)
 		if m.reth == "" {
 			m.run(fmt.Sprintf("stock-op-geth --datadir=%s --state.scheme=hash --cache=32 init chains/%s", name, genesis.L2File(id)), nil)
 			m.startGeth("stock-op-geth", id)
@@ -142,7 +147,7 @@ func (m *machine) startClients(chains ...uint64) {
 			Chain: "chains/" + genesis.L2File(id), DataDir: name, Public: reth.Loopback(m.port(name)), Modules: []string{"eth", "net", "web3", "txpool", "miner"},
 			Auth: reth.Loopback(m.port(name, "auth")), JWTFile: "jwt.hex", Proofs: true, Filter: cmp.Or(m.filter, m.sharedURL()),
 		}
-		m.start(name, m.reth+" node "+strings.Join(append(node.Flags(), reth.DevFlags()...), " "))
+		m.start(name, m.reth+" node "+strings.Join(append(node.Flags(), reth.DevFlags()...), " ")+m.clientFlags)
 		m.awaitAnswer(m.clientURL(id), "eth_chainId")
 	}
 }
@@ -151,7 +156,7 @@ func (m *machine) startGeth(program string, chain uint64) {
 	name := m.client(chain)
 	m.start(name, fmt.Sprintf("%s --datadir=%s --networkid=%d --config=no-peers.toml --cache=32 --gcmode=archive --maxpeers=0 "+strings.Join(geth.Flags(), " ")+" "+
 		"--verbosity=2 --datadir.minfreedisk=0 --rollup.disabletxpoolgossip --authrpc.jwtsecret=jwt.hex --authrpc.port=%d "+
-		"--http --http.port=%d --http.api=eth,net,web3,txpool,miner --ws --ws.port=%[5]d --ws.api=eth,net,web3,txpool,miner", program, name, chain, m.port(name, "auth"), m.port(name)))
+		"--http --http.port=%d --http.api=eth,net,web3,txpool,miner --ws --ws.port=%[5]d --ws.api=eth,net,web3,txpool,miner", program, name, chain, m.port(name, "auth"), m.port(name))+m.clientFlags)
 	m.awaitAnswer(m.clientURL(chain), "eth_chainId")
 }
 
@@ -263,6 +268,15 @@ func (m *machine) reports(finding string) (failed error) {
 	return failed
 }
 
+// resume takes the guide's step for a chain that our op-node has stopped before its restart.
+func (m *machine) resume(chain uint64) {
+	m.t.Helper()
+	m.until("the chain to be resumed", func() (bool, error) {
+		_, err := m.try(m.steps[stepResume], m.vars(chain))
+		return true, err
+	})
+}
+
 // migrate moves a chain from its old op-node to ours, whose chains include it.
 func (m *machine) migrate(chain uint64) {
 	m.t.Helper()
@@ -274,6 +288,10 @@ func (m *machine) migrate(chain uint64) {
 	m.follow(stepStopOld, vars)
 	m.stop(oldNode(chain))
 	m.startNode(stepStart, vars)
+	if m.rolledBack == chain {
+		m.resume(chain)
+		m.rolledBack = 0
+	}
 	m.feedBatchers()
 	m.healthy()
 }

@@ -39,7 +39,13 @@ func TestLagoonBundle(t *testing.T) {
 		require.ErrorContains(t, err, "--shared-sequencer.lagoon-bundle: ")
 		require.ErrorContains(t, err, want)
 	}
-	require.NoError(t, read(`{"metadata": {"version": "1.0.0"}, "transactions": [{"intent": "Test", "data": "0x01", "gasLimit": 7}]}`))
+	const other = `{"metadata": {"version": "1.0.0"}, "transactions": [{"intent": "Test", "data": "0x01", "gasLimit": 7}]}`
+	require.ErrorContains(t, read(other), "chain 10: --shared-sequencer.lagoon-bundle has other transactions")
+	unlisted, _, err := parse(t, mainnets(t, "--shared-sequencer.lagoon-bundle="+path)...)
+	require.NoError(t, err)
+	unlisted.Risks = nil // as for chains that the Superchain Registry lacks
+	_, err = service.New(log.NewLogger(log.DiscardHandler()), unlisted, service.Options{})
+	require.NoError(t, err)
 	txs, gas, err := derive.LagoonActivationUpgradeTransactions(false)
 	require.NoError(t, err)
 	require.Len(t, txs, 1)

@@ -102,7 +102,7 @@ func TestRegistryOfTheOperator(t *testing.T) {
 	require.EqualValues(t, 3, n.Rollup.BlockTime)
 	require.EqualValues(t, 1900000000, *n.Rollup.LagoonTime)
 	require.True(t, n.DependencySet.HasChain(eth.ChainIDFromUInt64(77002)))
-	require.Equal(t, []upgrades.Risk{{Level: upgrades.Ahead, Text: "chain 77001: the Superchain Registry has the upgrade mesa at 9000000000 (2255-03-14 16:00:00 UTC), " +
+	require.Equal(t, []upgrades.Risk{{Level: upgrades.Ahead, From: 9000000000, Chain: 77001, Text: "chain 77001: the Superchain Registry has the upgrade mesa at 9000000000 (2255-03-14 16:00:00 UTC), " +
 		"which this release does not know: install one that does"}}, risksWith(c, "mesa"))
 
 	_, _, err = parse(t, mainnets(t, flag)...)

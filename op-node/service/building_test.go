@@ -19,6 +19,7 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/sequencing/switches"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -43,9 +44,11 @@ func (b toldBuilder) SendConditional(_ context.Context, tx *types.Transaction, c
 }
 
 func TestBuildingRPC(t *testing.T) {
-	var builders blockBuilders
+	store, err := switches.Open(t.TempDir())
+	require.NoError(t, err)
+	builders := blockBuilders{switches: store}
 	told := make(toldBuilder, 1)
-	builders.add(901, told)
+	require.NoError(t, builders.add(901, told))
 	h, err := builders.handler([]sequence.ChainID{901, 902}, "", log.NewLogger(log.DiscardHandler()))
 	require.NoError(t, err)
 	defer h.Stop()

@@ -29,11 +29,14 @@ type engineSet struct {
 	ahead    *ahead
 	builders blockBuilders
 	releases *releaseWatch
+	// unpatched is told of a client whose blocks op-node builds, before the first of them.
+	unpatched func(context.Context, sequence.ChainID)
 }
 
 func (s *engineSet) open(ctx context.Context, ready []engine.Engine) error {
 	s.byChain, s.public = map[sequence.ChainID]engine.Engine{}, map[sequence.ChainID]*gateway.Client{}
 	s.ahead, s.builders.metrics = newAhead(), s.metrics
+	s.builders.switches = s.switches
 	s.releases = newReleaseWatch()
 	for id, address := range s.cfg.Gateway {
 		c, err := gateway.Dial(address)
@@ -180,8 +183,12 @@ func (s *engineSet) dialEngine(ctx context.Context, cfg *rollup.Config, at confi
 	if err != nil {
 		return nil, err
 	}
+	if err := s.builders.add(own.Chain(), own); err != nil {
+		own.Close()
+		return nil, err
+	}
+	s.unpatched(ctx, own.Chain())
 	s.ahead.add(own.Chain(), own)
-	s.builders.add(own.Chain(), own)
 	s.log.Info("Building blocks over the state of the chain's client", "chain", own.Chain())
 	return own, nil
 }

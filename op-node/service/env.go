@@ -15,6 +15,7 @@ import (
 
 	opnodeconfig "github.com/ethereum-optimism/optimism/op-node/config"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/sequencing/switches"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/steadyclock"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/metrics"
@@ -32,6 +33,7 @@ type env struct {
 	clock    *steadyclock.Clock
 	metrics  *metrics.Metrics
 	troubles *trouble.Book
+	switches *switches.Store
 	// fatal ends the process, and keeps the reason for its next start.
 	fatal func(error)
 }

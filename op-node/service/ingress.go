@@ -68,6 +68,8 @@ type admin struct {
 	log log.Logger
 }
 
+func (a *api) admin() *admin { return &admin{publicAdmin{a.status.messages.executor}, a.log} }
+
 // SetFailsafeEnabled sets the failsafe until the process ends. It only affects this operator: blocks of
 // other leaders may execute messages until these set theirs.
 func (a *admin) SetFailsafeEnabled(_ context.Context, enabled bool) error {

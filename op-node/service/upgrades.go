@@ -13,6 +13,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/l1/stake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/upgrades"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/trouble"
 )
 
@@ -21,22 +22,34 @@ const (
 	upgradesTimeout = 10 * time.Second
 )
 
-// upgradeWatch announces upgrades at which the operator would leave a chain. L1 and the execution clients
-// learn of them through their own releases.
+// upgradeWatch finds the risks that follow from answers, announces them, and has them stop their chains. L1 and the execution
+// clients learn of upgrades through their own releases. While one does not answer, its last answer counts.
 type upgradeWatch struct {
 	cfg       *config.Config
 	l1        func(context.Context) string // its URL
+	stops     *stops
 	troubles  *trouble.Book
 	log       log.Logger
-	said      map[string]string        // by source
 	unread    atomic.Pointer[[]string] // what the last comparison has left out
 	gasTokens sync.Map                 // *bool by chain: whether it is a custom one
+	unpatched sync.Map                 // its keys are the chains whose blocks op-node builds
 }
 
-func newUpgradeWatch(cfg *config.Config, l1 func(context.Context) string, troubles *trouble.Book, l log.Logger) *upgradeWatch {
-	w := &upgradeWatch{cfg: cfg, l1: l1, troubles: troubles, log: l, said: map[string]string{}}
+func newUpgradeWatch(cfg *config.Config, l1 func(context.Context) string, s *stops, troubles *trouble.Book, l log.Logger) *upgradeWatch {
+	w := &upgradeWatch{cfg: cfg, l1: l1, stops: s, troubles: troubles, log: l}
 	w.troubles.Foresaw("settings", grave(cfg.Risks)) // New has logged them
 	return w
+}
+
+// askFirst has each chain's node wait for the answers about its chain, until ctx ends. L1 is asked once, since slots go on without it.
+func (w *upgradeWatch) askFirst(ctx context.Context) {
+	compareL1 := sync.OnceValue(func() []string { return w.compareL1(ctx, time.Now()) })
+	for id, stop := range w.stops.byChain {
+		stop.ask = func() {
+			compareL1()
+			w.compareClient(ctx, id, time.Now())
+		}
+	}
 }
 
 // run compares until ctx ends.
@@ -50,47 +63,113 @@ func (w *upgradeWatch) run(ctx context.Context) {
 	}
 }
 
-// compare asks each client. While one does not answer, its last answer counts.
+// compare asks L1 and every client.
 func (w *upgradeWatch) compare(ctx context.Context, now time.Time) {
-	s := &w.cfg.SharedSequencer
-	var unread []string
-	l1 := w.ask(ctx, upgrades.Endpoint{URL: w.l1(ctx)})
-	if l1 == nil {
-		unread = append(unread, "the forks of L1")
+	unread := w.compareL1(ctx, now)
+	for _, hosted := range w.cfg.Host.Chains {
+		unread = append(unread, w.compareClient(ctx, sequence.ChainID(hosted), now)...)
 	}
-	for _, id := range s.Chains {
-		n := w.cfg.Nodes[id.ID()]
-		if l1 != nil {
-			w.announce("l1 of "+id.String(), l1.OfL1(id, n.L1ChainConfig, now))
+	for _, client := range w.cfg.Clients() {
+		if client.Second {
+			unread = append(unread, w.checkRelease(ctx, client)...)
 		}
-		if at, ok := s.Scheduler(id); ok {
-			if client := w.ask(ctx, at); client != nil {
-				w.announce("client of "+id.String(), client.OfClient(&n.Rollup, now))
-			} else {
-				unread = append(unread, "the forks of chain "+id.String()+"'s client")
-			}
+	}
+	for _, id := range w.cfg.SharedSequencer.Chains {
+		if at, ok := w.cfg.SharedSequencer.Scheduler(id); ok {
 			w.readGasToken(ctx, id, at)
 			if !w.checkVaults(ctx, id.String(), at) {
 				unread = append(unread, "the fee vaults of chain "+id.String())
 			}
 		}
 	}
-	for _, client := range w.cfg.Clients() {
-		if !w.checkRelease(ctx, client) {
-			unread = append(unread, "the release of "+client.String())
-		}
-	}
 	w.unread.Store(&unread)
 }
 
-func (w *upgradeWatch) checkRelease(ctx context.Context, client upgrades.Client) (read bool) {
+// compareL1 and the other comparisons return what they could not read.
+func (w *upgradeWatch) compareL1(ctx context.Context, now time.Time) (unread []string) {
+	l1 := w.ask(ctx, upgrades.Endpoint{URL: w.l1(ctx)})
+	if l1 == nil {
+		return []string{"the forks of L1"}
+	}
+	for id := range w.stops.byChain {
+		w.announce(id, "l1 of "+id.String(), l1.OfL1(id, w.cfg.Nodes[id.ID()].L1ChainConfig, now))
+	}
+	return nil
+}
+
+// compareClient asks the client that a chain's node uses.
+func (w *upgradeWatch) compareClient(ctx context.Context, id sequence.ChainID, now time.Time) (unread []string) {
+	if at, ok := w.cfg.SharedSequencer.Scheduler(id); ok {
+		if client := w.ask(ctx, at); client != nil {
+			w.announce(id, "client of "+id.String(), client.OfClient(&w.cfg.Nodes[id.ID()].Rollup, now))
+		} else {
+			unread = append(unread, "the forks of chain "+id.String()+"'s client")
+		}
+	}
+	unread = append(unread, w.checkConditions(ctx, id)...)
+	for _, client := range w.cfg.Clients() {
+		if !client.Second && chainOf(client) == id {
+			unread = append(unread, w.checkRelease(ctx, client)...)
+			w.checkCrossing(ctx, client)
+		}
+	}
+	return unread
+}
+
+func chainOf(c upgrades.Client) sequence.ChainID { return sequence.ChainID(c.Chain.L2ChainID.Uint64()) }
+
+func (w *upgradeWatch) checkRelease(ctx context.Context, client upgrades.Client) (unread []string) {
 	ctx, cancel := context.WithTimeout(ctx, upgradesTimeout)
 	defer cancel()
+	source := "release of " + client.String()
 	risks, err := client.OfRelease(ctx)
 	if answered := err == nil || errors.Is(err, upgrades.ErrNoRelease); answered {
-		w.announce("release of "+client.String(), risks)
+		w.announce(chainOf(client), source, risks)
 	}
-	return err == nil
+	if err != nil {
+		return []string{"the " + source}
+	}
+	return nil
+}
+
+// checkCrossing reports no failure: a young chain has no finalized block, and a client that is down shows in other ways.
+func (w *upgradeWatch) checkCrossing(ctx context.Context, client upgrades.Client) {
+	ctx, cancel := context.WithTimeout(ctx, upgradesTimeout)
+	defer cancel()
+	id := chainOf(client)
+	set := w.cfg.Nodes[id.ID()].DependencySet
+	if set == nil {
+		return
+	}
+	if risks, err := client.OfCrossing(ctx, len(set.Chains())); err == nil {
+		w.announce(id, "crossing of "+id.String(), risks)
+	}
+}
+
+// watchConditions is for an unpatched client. A follower's mempool reaches no block of its own.
+func (w *upgradeWatch) watchConditions(ctx context.Context, id sequence.ChainID) {
+	if !w.cfg.SharedSequencer.Agreement.Follower {
+		w.unpatched.Store(id, true)
+		w.checkConditions(ctx, id)
+	}
+}
+
+func (w *upgradeWatch) checkConditions(ctx context.Context, id sequence.ChainID) (unread []string) {
+	if _, watched := w.unpatched.Load(id); !watched {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, upgradesTimeout)
+	defer cancel()
+	source, client := "conditions of "+id.String(), upgrades.Endpoint{URL: w.cfg.SharedSequencer.Engines[id].Public}
+	switch err := upgrades.RefusesConditions(ctx, client.Call); {
+	case err == nil:
+		w.announce(id, source, nil)
+	case errors.Is(err, upgrades.ErrConditions):
+		w.announce(id, source, []upgrades.Risk{upgrades.Riskf(upgrades.Unfit, id, "%s", err)})
+	default:
+		return []string{"whether chain " + id.String() + "'s client takes conditional transactions"}
+	}
+	return nil
 }
 
 // unchecked is for the status, which is public: the reasons, which may name addresses, are left to check-config.
@@ -128,18 +207,16 @@ func (w *upgradeWatch) ask(ctx context.Context, at upgrades.Endpoint) *upgrades.
 func grave(risks []upgrades.Risk) string {
 	var texts []string
 	for _, r := range risks {
-		if r.Level == upgrades.Ahead || r.Level == upgrades.Certain {
+		if r.Level != upgrades.Possible {
 			texts = append(texts, r.Text)
 		}
 	}
 	return strings.Join(texts, "; ")
 }
 
-func (w *upgradeWatch) announce(source string, risks []upgrades.Risk) {
-	text := grave(risks)
-	if text != "" && text != w.said[source] {
-		w.log.Warn("This operator may diverge from a chain", "reason", text)
+func (w *upgradeWatch) announce(id sequence.ChainID, source string, risks []upgrades.Risk) {
+	w.stops.byChain[id].Set(source, risks)
+	if text := grave(risks); w.troubles.Report(trouble.Upgrade, source, text) && text != "" {
+		w.log.Warn("This operator does not fit a chain, and stops it when that matters", "reason", text)
 	}
-	w.said[source] = text
-	w.troubles.Foresaw(source, text)
 }

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"context"
 	"fmt"
 	"math/big"
 	"net/http"
@@ -25,6 +26,10 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/trouble"
 )
 
+func watchOf(cfg *config.Config, l1 func(context.Context) string, book *trouble.Book) *upgradeWatch {
+	return newUpgradeWatch(cfg, l1, newStops(cfg), book, log.NewLogger(log.DiscardHandler()))
+}
+
 // An unknown upgrade is a trouble from when a client tells of it until that client takes it back.
 func TestUpgradesAreAnnounced(t *testing.T) {
 	t.Parallel()
@@ -34,12 +39,12 @@ func TestUpgradesAreAnnounced(t *testing.T) {
 	}))
 	defer clients.Close()
 	book := trouble.NewBook(func() time.Time { return time.Unix(1, 0) })
-	w := newUpgradeWatch(&config.Config{
-		Host:            &snconfig.CLIConfig{L1NodeAddr: clients.URL},
+	w := watchOf(&config.Config{
+		Host:            &snconfig.CLIConfig{L1NodeAddr: clients.URL, Chains: []uint64{901}},
 		Nodes:           map[eth.ChainID]*opnodeconfig.Config{eth.ChainIDFromUInt64(901): {Rollup: rollup.Config{L2ChainID: big.NewInt(901)}, L1ChainConfig: params.MainnetChainConfig}},
 		SharedSequencer: config.SharedSequencer{Chains: []sequence.ChainID{901}, Engines: map[sequence.ChainID]config.Engine{901: {URL: clients.URL}}},
-		Risks:           []upgrades.Risk{{Level: upgrades.Possible, Text: "meant"}, {Level: upgrades.Ahead, Text: "in a file"}, {Level: upgrades.Unfit, Text: "only logged"}},
-	}, fixedURL(clients.URL), book, log.NewLogger(log.DiscardHandler()))
+		Risks:           []upgrades.Risk{{Level: upgrades.Possible, Text: "meant"}, {Level: upgrades.Ahead, Text: "in a file"}},
+	}, fixedURL(clients.URL), book)
 	after := func(answer string) (texts []string) {
 		next.Store(answer)
 		w.compare(t.Context(), time.Unix(1, 0))
@@ -55,7 +60,7 @@ func TestUpgradesAreAnnounced(t *testing.T) {
 	require.Contains(t, got[1], "chain 901: L1 has an upgrade at 1900000000")
 	require.NotContains(t, fmt.Sprint(w.unchecked()), "the forks of")
 	require.Equal(t, got, after("broken"))
-	require.Contains(t, w.unchecked()[0], "the forks of L1, the forks of chain 901's client, the fee vaults of chain 901, which op-node could not read")
+	require.Contains(t, w.unchecked()[0], "the forks of L1, the forks of chain 901's client, the release of chain 901's client, the fee vaults of chain 901, which op-node could not read")
 	require.Equal(t, []string{"in a file"}, after("null"))
 }
 
@@ -69,14 +74,14 @@ func TestOldRethIsAnnounced(t *testing.T) {
 	defer clients.Close()
 	book := trouble.NewBook(func() time.Time { return time.Unix(1, 0) })
 	engines := map[sequence.ChainID]config.Engine{901: {URL: clients.URL}}
-	w := newUpgradeWatch(&config.Config{
+	w := watchOf(&config.Config{
 		Host: &snconfig.CLIConfig{Chains: []uint64{901, 902}},
 		Nodes: map[eth.ChainID]*opnodeconfig.Config{
 			eth.ChainIDFromUInt64(901): {Rollup: rollup.Config{L2ChainID: big.NewInt(901)}},
 			eth.ChainIDFromUInt64(902): {Rollup: rollup.Config{L2ChainID: big.NewInt(902)}, L2: &opnodeconfig.L2EndpointConfig{L2EngineAddr: clients.URL}},
 		},
 		SharedSequencer: config.SharedSequencer{Chains: []sequence.ChainID{901}, Engines: engines, SecondEngines: engines},
-	}, fixedURL(clients.URL), book, log.NewLogger(log.DiscardHandler()))
+	}, fixedURL(clients.URL), book)
 	after := func(text string) (texts []string) {
 		answer.Store(text)
 		w.compare(t.Context(), time.Unix(1, 0))
@@ -91,7 +96,7 @@ func TestOldRethIsAnnounced(t *testing.T) {
 	require.ElementsMatch(t, old, after(reth("2.8.0")))
 	require.ElementsMatch(t, old, after(`{"code":-32005,"message":"slow down"}`))
 	require.Empty(t, after(reth("0.0.0-dev")))
-	require.Contains(t, w.unchecked()[0], "the release of chain 901's client, the release of chain 901's second client, the release of chain 902's client")
+	require.Contains(t, w.unchecked()[0], "the release of chain 901's client, the release of chain 902's client, the release of chain 901's second client")
 	require.Empty(t, after(reth("2.12.0")))
 	require.NotContains(t, w.unchecked()[0], "the release")
 }
@@ -103,10 +108,10 @@ func TestOldFeeShareIsAnnounced(t *testing.T) {
 	clients := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintf(w, `{"id":1,%s}`, answer.Load()) }))
 	defer clients.Close()
 	book := trouble.NewBook(time.Now)
-	w := newUpgradeWatch(&config.Config{
+	w := watchOf(&config.Config{
 		Host:            &snconfig.CLIConfig{},
 		SharedSequencer: config.SharedSequencer{Chains: []sequence.ChainID{901}, Engines: map[sequence.ChainID]config.Engine{901: {URL: clients.URL}}},
-	}, fixedURL(clients.URL), book, log.NewLogger(log.DiscardHandler()))
+	}, fixedURL(clients.URL), book)
 	after := func(text string) []trouble.Trouble {
 		answer.Store(text)
 		w.compare(t.Context(), time.Now())
@@ -122,10 +127,10 @@ func TestGasTokenIsUnknownUntilAClientTellsIt(t *testing.T) {
 	var answer atomic.Value
 	clients := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintf(w, `{"id":1,%s}`, answer.Load()) }))
 	defer clients.Close()
-	w := newUpgradeWatch(&config.Config{
+	w := watchOf(&config.Config{
 		Host:            &snconfig.CLIConfig{},
 		SharedSequencer: config.SharedSequencer{Chains: []sequence.ChainID{901}, Engines: map[sequence.ChainID]config.Engine{901: {URL: clients.URL}}},
-	}, fixedURL(clients.URL), trouble.NewBook(time.Now), log.NewLogger(log.DiscardHandler()))
+	}, fixedURL(clients.URL), trouble.NewBook(time.Now))
 	after := func(text string) *bool {
 		answer.Store(text)
 		w.compare(t.Context(), time.Now())

@@ -36,6 +36,7 @@ const (
 	SafeLag      Cause = "safe_lag"
 	EngineFault  Cause = "engine"
 	CatchingUp   Cause = "catching_up"
+	Unfit        Cause = "unfit" // the operator's release, settings or client do not fit the chain's next block
 )
 
 // texts are the reasons that need no detail.
@@ -91,6 +92,7 @@ type observation struct {
 	silent   error   // the engine does not answer the call that brings them there
 	left     string  // why the reconciler could not bring them there
 	quorum   bool    // enough operators can build on the chain
+	unfit    string  // see Config.Unfit
 	failures bool    // it is on probation
 
 	unfollowed replacement
@@ -103,6 +105,9 @@ func (o *observation) reason() Reason {
 	}
 	if o.unfollowed.stuck() {
 		return o.unfollowed.reason()
+	}
+	if o.unfit != "" {
+		return Because(Unfit, "this node has stopped it: %s", o.unfit)
 	}
 	if o.driver == nil {
 		return Reason{Cause: NoDriver}
@@ -143,6 +148,9 @@ func (c *Chain) observe(d *Driver) observation {
 		o.denied, o.unread = d.Denied()
 		state := d.snapshot()
 		o.driver = &state
+	}
+	if c.unfit != nil {
+		o.unfit = c.unfit(o.head.Time + c.Rollup.BlockTime)
 	}
 	return o
 }

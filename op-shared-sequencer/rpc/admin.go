@@ -34,7 +34,7 @@ func DialAdmin(ctx context.Context, url string, secret [32]byte) (*Admin, error)
 // Close ends the connection.
 func (a *Admin) Close() { a.rpc.Close() }
 
-// SetFailsafe stops or resumes executing messages at this operator, until its process ends. It returns
+// SetFailsafe stops or resumes executing messages at this operator, also after a restart. It returns
 // whether they are stopped then.
 func (a *Admin) SetFailsafe(ctx context.Context, on bool) (bool, error) {
 	if err := a.rpc.CallContext(ctx, nil, setFailsafe, on); err != nil {

@@ -16,7 +16,7 @@ const PollInterval = 50 * time.Millisecond
 
 // Gate keeps a solo operator from beginning a slot while a stop is requested.
 //
-// admin_stopSequencer would not do. It stops one chain, possibly between two parts of a bundle, and a restart undoes it.
+// admin_stopSequencer would not do. It stops one chain, possibly between two parts of a bundle.
 type Gate struct {
 	Dir Dir
 	// Heads returns the chains' newest blocks. They are nil while a chain lacks one that the ledger has.

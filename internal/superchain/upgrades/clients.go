@@ -111,13 +111,13 @@ func (s *Schedule) OfClient(r *rollup.Config, now time.Time) (out []Risk) {
 		})
 		if !known && at > r.Genesis.L2Time && at != Never {
 			out = append(out, Riskf(unknownAt(at, now), r.L2ChainID,
-				"its execution client has an upgrade at %s, and op-node has none then: give op-node a newer Superchain Registry or rollup config, or install a newer release%s", When(at), ifCalledOff(r)))
+				"its execution client has an upgrade at %s, and op-node has none then: give op-node a newer Superchain Registry or rollup config, or install a newer release%s", When(at), ifCalledOff(r)).from(at))
 		}
 	}
 	for _, fork := range forks.From(forks.Karst) { // clients from before Karst answer with Ethereum's forks alone
 		if at := r.ActivationTime(fork); at != nil && *at > r.Genesis.L2Time && s.lacks(*at) {
 			out = append(out, Riskf(Certain, r.L2ChainID, "op-node has %s at %s, and its execution client does not: upgrade the client, or start op-geth with --%s=%d",
-				fork, When(*at), GethFlag(fork), *at))
+				fork, When(*at), GethFlag(fork), *at).from(*at))
 		}
 	}
 	return out
@@ -143,12 +143,12 @@ func (s *Schedule) OfL1(chain any, l1 *params.ChainConfig, now time.Time) (out [
 		switch at := f.ActivationTime; {
 		case at == 0: // L1's genesis, whose time a config does not have
 		case f.BlobSchedule != nil && f.BlobSchedule.UpdateFraction != updateFraction(l1, at):
-			out = append(out, Riskf(unknownAt(at, now), chain, "from %s, L1 has another price of blobs than op-node: %s", When(at), advice))
+			out = append(out, Riskf(unknownAt(at, now), chain, "from %s, L1 has another price of blobs than op-node: %s", When(at), advice).from(at))
 		case slices.Contains(forkTimes(l1), at):
 		case f.BlobSchedule != nil: // which is all that derivation takes from the config
 			out = append(out, Riskf(Possible, chain, "L1 has an upgrade at %s, which op-node does not know, and which keeps the price of blobs: %s", When(at), advice))
 		default:
-			out = append(out, Riskf(unknownAt(at, now), chain, "L1 has an upgrade at %s, which op-node does not know: %s", When(at), advice))
+			out = append(out, Riskf(unknownAt(at, now), chain, "L1 has an upgrade at %s, which op-node does not know: %s", When(at), advice).from(at))
 		}
 	}
 	return out

@@ -23,16 +23,17 @@ func TestOfClient(t *testing.T) {
 		"same":           {Schedule{at(200), at(400), at(400)}, nil},
 		"syncing":        {Schedule{at(100), at(200), at(400)}, nil},
 		"past both":      {Schedule{Current: at(400)}, nil},
-		"unknown ahead":  {Schedule{at(200), at(400), at(500)}, []Risk{{Ahead, "an upgrade at 500"}}},
-		"unknown passed": {Schedule{at(250), at(400), at(400)}, []Risk{{Certain, "an upgrade at 250"}}},
-		"lacks":          {Schedule{Current: at(200)}, []Risk{{Certain, "--override.interop=400"}}},
-		"lacks the last": {Schedule{at(0), at(200), at(200)}, []Risk{{Certain, "--override.interop=400"}}},
-		"postponed":      {Schedule{at(200), at(450), at(450)}, []Risk{{Ahead, "an upgrade at 450"}, {Certain, "has lagoon at 400"}}},
+		"unknown ahead":  {Schedule{at(200), at(400), at(500)}, []Risk{{Ahead, "an upgrade at 500", 500, 0}}},
+		"unknown passed": {Schedule{at(250), at(400), at(400)}, []Risk{{Certain, "an upgrade at 250", 250, 0}}},
+		"lacks":          {Schedule{Current: at(200)}, []Risk{{Certain, "--override.interop=400", 400, 0}}},
+		"lacks the last": {Schedule{at(0), at(200), at(200)}, []Risk{{Certain, "--override.interop=400", 400, 0}}},
+		"postponed":      {Schedule{at(200), at(450), at(450)}, []Risk{{Ahead, "an upgrade at 450", 450, 0}, {Certain, "has lagoon at 400", 400, 0}}},
 	} {
 		got := tt.client.OfClient(r, time.Unix(300, 0))
 		require.Len(t, got, len(tt.want), "%s: %v", name, got)
 		for i, want := range tt.want {
 			require.Equal(t, want.Level, got[i].Level, name)
+			require.Equal(t, want.From, got[i].From, name)
 			require.Contains(t, got[i].Text, want.Text, name)
 		}
 	}

@@ -20,28 +20,35 @@ import (
 // v2.3.3, cannot be told from its neighbours. It needs no row, as all of them are below the first.
 var rethMinimums = []struct {
 	release string
-	applies func(*rollup.Config) bool
-	lack    string // of earlier releases
+	from    func(*rollup.Config) *uint64 // the timestamp from which the chain needs it, if ever
+	lack    string                       // of earlier releases
 }{
 	{"v2.4.3", always, "lets a batcher mint ether with a forged deposit"},
 	{"v2.8.1", always, "can accept a wrong state root"},
-	{"v2.10.0", hasLagoon, "cannot follow Lagoon"},
+	{"v2.10.0", lagoonTime, "cannot follow Lagoon"},
 }
 
-func always(*rollup.Config) bool      { return true }
-func hasLagoon(r *rollup.Config) bool { return r.LagoonTime != nil }
+func always(*rollup.Config) *uint64       { return new(uint64) }
+func lagoonTime(r *rollup.Config) *uint64 { return r.LagoonTime }
 
 // ErrNoRelease is the answer of an op-reth that was built without a release's version.
 var ErrNoRelease = errors.New("its op-reth names no release")
 
 // Client is an execution client of a chain.
 type Client struct {
-	Role   string // such as "second client"
+	Second bool // it only judges the blocks of another client
 	Chain  *rollup.Config
 	Engine Endpoint // its Engine API
 }
 
-func (c Client) String() string { return fmt.Sprintf("chain %s's %s", c.Chain.L2ChainID, c.Role) }
+func (c Client) String() string { return fmt.Sprintf("chain %s's %s", c.Chain.L2ChainID, c.role()) }
+
+func (c Client) role() string {
+	if c.Second {
+		return "second client"
+	}
+	return "client"
+}
 
 // OfRelease finds an op-reth that is too old for its chain. After an error that is unknown. Other programs have no risks.
 func (c Client) OfRelease(ctx context.Context) ([]Risk, error) {
@@ -69,17 +76,23 @@ func (c Client) OfRelease(ctx context.Context) ([]Risk, error) {
 func (c Client) ofReth(release string) []Risk {
 	var lacks []string
 	var needed string
+	first := Never
 	for _, minimum := range rethMinimums {
-		if minimum.applies(c.Chain) && semver.Compare(release, minimum.release) < 0 {
+		if from := minimum.from(c.Chain); from != nil && semver.Compare(release, minimum.release) < 0 {
 			lacks = append(lacks, minimum.lack)
 			needed = minimum.release
+			first = min(first, *from)
 		}
 	}
 	if needed == "" {
 		return nil
 	}
-	return []Risk{Riskf(Certain, c.Chain.L2ChainID, "its %s is op-reth %s, which %s: upgrade it to %s or later",
-		c.Role, release, strings.Join(lacks, ", and "), needed)}
+	level := Certain
+	if c.Second {
+		level = Unfit
+	}
+	return []Risk{Riskf(level, c.Chain.L2ChainID, "its %s is op-reth %s, which %s: upgrade it to %s or later",
+		c.role(), release, strings.Join(lacks, ", and "), needed).from(first)}
 }
 
 // rethRelease reads what op-reth's build was given as GIT_VERSION. Without that it reports 0.0.0, whatever its sources are.

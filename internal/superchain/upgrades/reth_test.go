@@ -47,7 +47,7 @@ func TestRethReleases(t *testing.T) {
 		{`[{"code":"GE","name":"go-ethereum","version":"1.101702.3-stable"}]`, true, ""},
 	} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintf(w, `{"id":1,"result":%s}`, c.answer) }))
-		client := Client{Role: "client", Chain: &rollup.Config{L2ChainID: big.NewInt(10)}, Engine: Endpoint{URL: server.URL}}
+		client := Client{Chain: &rollup.Config{L2ChainID: big.NewInt(10)}, Engine: Endpoint{URL: server.URL}}
 		if c.lagoon {
 			client.Chain.LagoonTime = new(uint64(9_000_000_000))
 		}

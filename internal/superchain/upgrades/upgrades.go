@@ -22,10 +22,9 @@ const (
 	Possible Level = iota
 	// Ahead: the settings are right until an upgrade that this release does not know.
 	Ahead
-	// Certain: with these settings the operator leaves the chain.
+	// Certain: the operator leaves the chain, or no block becomes safe.
 	Certain
-	// Unfit: the chain lacks something that its kind needs. check-config fails, but the node's status does not, as
-	// earlier releases were healthy with such settings.
+	// Unfit: the operator would follow the chain, but must not build or check its new blocks.
 	Unfit
 )
 
@@ -33,11 +32,20 @@ const (
 type Risk struct {
 	Level Level
 	Text  string
+	// From is the timestamp of the first block that it concerns. 0: it does not depend on the time.
+	From uint64
+	// Chain is set in a list that has the risks of several.
+	Chain uint64
 }
 
 // Riskf makes a Risk of a chain.
 func Riskf(level Level, chain any, format string, args ...any) Risk {
-	return Risk{level, fmt.Sprintf("chain %v: %s", chain, fmt.Sprintf(format, args...))}
+	return Risk{Level: level, Text: fmt.Sprintf("chain %v: %s", chain, fmt.Sprintf(format, args...))}
+}
+
+func (r Risk) from(timestamp uint64) Risk {
+	r.From = timestamp
+	return r
 }
 
 // When writes a timestamp for flags and for people.
@@ -56,7 +64,7 @@ func unknownAt(at uint64, now time.Time) Level {
 func Unknown(chain any, source string, times map[string]uint64, now time.Time) (out []Risk) {
 	for _, name := range slices.Sorted(maps.Keys(times)) {
 		out = append(out, Riskf(unknownAt(times[name], now), chain, "%s has the upgrade %s at %s, which this release does not know: install one that does",
-			source, name, When(times[name])))
+			source, name, When(times[name])).from(times[name]))
 	}
 	return out
 }

@@ -12,6 +12,8 @@ import (
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
 	"github.com/urfave/cli/v2"
 
+	"github.com/ethereum-optimism/optimism/op-service/eth"
+
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/upgrades"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
@@ -27,7 +29,7 @@ var (
 func (a *app) adminCommand() *cli.Command {
 	return &cli.Command{
 		Name: "admin", Usage: "call a method of a chain's op-node as its administrator, such as admin_stopSequencer", ArgsUsage: "<chain ID> <method> [<parameter>...]",
-		Description: "A parameter is JSON, or else a string. It prints the result as JSON.",
+		Description: "A parameter is JSON, or else a string. It prints the result as JSON. Without a hash, admin_startSequencer resumes from the node's head.",
 		Flags:       flagSet(callRPCFlag, callJWTFlag, timeoutFlag), Action: a.administer,
 	}
 }
@@ -61,7 +63,11 @@ func (a *app) administer(c *cli.Context) error {
 	ctx, cancel := context.WithTimeout(c.Context, c.Duration(timeoutFlag.Name))
 	defer cancel()
 	var result json.RawMessage
-	err = node.Call(ctx, &result, method, params...)
+	if method == "admin_startSequencer" && len(params) == 0 {
+		err = resume(ctx, node, &result)
+	} else {
+		err = node.Call(ctx, &result, method, params...)
+	}
 	refusal, _ := errors.AsType[gethrpc.HTTPError](err)
 	switch _, answered := errors.AsType[gethrpc.Error](err); {
 	case refusal.StatusCode == http.StatusUnauthorized:
@@ -72,4 +78,13 @@ func (a *app) administer(c *cli.Context) error {
 		return program.Exit(ExitUnreachable, err)
 	}
 	return a.PrintJSON(result)
+}
+
+// resume starts a chain's sequencer at whatever head it has.
+func resume(ctx context.Context, node upgrades.Endpoint, result any) error {
+	var status eth.SyncStatus
+	if err := node.Call(ctx, &status, "optimism_syncStatus"); err != nil {
+		return err
+	}
+	return node.Call(ctx, result, "admin_startSequencer", status.UnsafeL2.Hash)
 }

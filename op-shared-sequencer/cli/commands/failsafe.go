@@ -95,7 +95,7 @@ func (a *app) printFailsafe(c *cli.Context, on bool) error {
 	return a.Print(c, failsafe{on}, func(w io.Writer) error {
 		text := "the failsafe is off: messages are executed"
 		if on {
-			text = "the failsafe is on: this operator's blocks execute no messages, until it is switched off or op-node restarts. Other operators have their own"
+			text = "the failsafe is on: this operator's blocks execute no messages, until it is switched off. Other operators have their own"
 		}
 		_, err := fmt.Fprintln(w, text)
 		return err

@@ -24,9 +24,10 @@ func TestInitAltDA(t *testing.T) {
 	again := func(args ...string) result {
 		return run(t, append([]string{"init", "--dir", dir, "--force"}, args...)...)
 	}
-	const noServer = "warning: chain 7560: it uses Alt-DA and has no DA server"
-	said := again("--chains=7560,1750", "--l1=http://127.0.0.1:1", "--l1-beacon=http://127.0.0.1:2", "--l1-block-time=12", "--from", from).ok(t)
-	require.Contains(t, said, noServer)
+	first := []string{"--chains=7560,1750", "--l1=http://127.0.0.1:1", "--l1-beacon=http://127.0.0.1:2", "--l1-block-time=12", "--from", from}
+	again(first...).fails(t, ExitFailed, "chain 7560: it uses Alt-DA and has no DA server")
+	require.NoFileExists(t, filepath.Join(dir, "op-node.env"))
+	again(append(first, "--da-server", "7560=http://old:3100")...).ok(t)
 
 	for given, cause := range map[string]string{
 		"http://da:3100":                    "expected <chain>=<HTTP URL>",
@@ -38,7 +39,6 @@ func TestInitAltDA(t *testing.T) {
 		again("--da-server", given).fails(t, ExitFailed, cause)
 	}
 
-	again("--da-server", "7560=http://old:3100").ok(t)
 	again("--da-server", " 7560=http://da:3100/").ok(t)
 	require.NotContains(t, again().ok(t), "DA server", "the flag is recalled")
 	require.Subset(t, settings("op-node.env"), map[string]string{

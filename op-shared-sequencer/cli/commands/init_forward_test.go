@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -23,14 +24,14 @@ func TestInitForwardsOverTLS(t *testing.T) {
 	}
 	l1 := httptest.NewServer(http.NotFoundHandler())
 	defer l1.Close()
-	run(t, "init", "--dir=alice", "--chains=10", "--l1", l1.URL, "--l1-beacon", l1.URL, "--l1-block-time=12", "--lightkdf", "--from", t.TempDir(),
+	run(t, "init", "--dir=alice", "--chains=57073", "--l1", l1.URL, "--l1-beacon", l1.URL, "--l1-block-time=12", "--lightkdf", "--from", t.TempDir(),
 		"--host=127.0.0.1", "--tls=127.0.0.1", refusing("consensus")).ok(t)
-	run(t, "genesis", "--set", "ours", "--chains", "10", "alice/card.json").ok(t)
+	run(t, "genesis", "--set", "ours", "--chains", "57073", "alice/card.json").ok(t)
 	run(t, "init", "--dir", "alice", "--operators", "operators.json", "alice/card.json").ok(t)
 	pair, err := tls.LoadX509KeyPair("alice/tls.crt", "alice/tls.key")
 	require.NoError(t, err)
 	operator := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		io.WriteString(w, `{"jsonrpc":"2.0","id":1,"result":"0xa"}`)
+		io.WriteString(w, `{"jsonrpc":"2.0","id":1,"result":"0xdef1"}`)
 	}))
 	operator.TLS = &tls.Config{Certificates: []tls.Certificate{pair}}
 	operator.StartTLS()
@@ -49,17 +50,19 @@ func TestInitForwardsOverTLS(t *testing.T) {
 			require.Contains(t, run(t, "check-config", "--online", "--ports=false", "--env-file", "owner/op-node.env").out, want)
 		})
 	}
-	owner("--follower", "--chains=10", "--l1", l1.URL, "--l1-beacon", l1.URL, "--l1-block-time=12", "--lightkdf", refusing("geth-auth"), refusing("geth-http"),
-		"--forward-to", "10="+operator.URL, "--from", gossipKeys(t, "11"), "--operators", "operators.json", "alice/card.json").ok(t)
+	keys := t.TempDir()
+	save(t, keys, "p2p-57073.key", strings.Repeat("11", 32))
+	owner("--follower", "--chains=57073", "--l1", l1.URL, "--l1-beacon", l1.URL, "--l1-block-time=12", "--lightkdf", refusing("geth-auth"), refusing("geth-http"),
+		"--forward-to", "57073="+operator.URL, "--from", keys, "--operators", "operators.json", "alice/card.json").ok(t)
 	checks("--forward-ca")
 
 	owner("--forward-ca", "alice/tls.key").fails(t, ExitFailed, "has no certificate")
 	owner("--forward-ca", "alice/tls.crt").ok(t)
-	require.Regexp(t, "\nSSL_CERT_FILE=.*/owner/forward-ca.crt\n", content(t, "owner", "op-geth-10.env"))
+	require.Regexp(t, "\nSSL_CERT_FILE=.*/owner/forward-ca.crt\n", content(t, "owner", "op-geth-57073.env"))
 	checks("forwards transactions answers for this chain")
 
 	require.NoError(t, os.Remove("alice/tls.crt"))
 	owner("--op-reth", printingReth(t)).ok(t)
-	require.NoError(t, os.RemoveAll("owner/op-geth-10.env"))
+	require.NoError(t, os.RemoveAll("owner/op-geth-57073.env"))
 	checks("forwards transactions answers for this chain")
 }

@@ -38,7 +38,7 @@ type Finding struct {
 	Fine       bool             `json:"-"` // no mistake: it says what works, unless Unchecked is set
 	// Unchecked is set, with Fine, if it names what could not be verified, and the way to check that.
 	Unchecked bool `json:"-"`
-	// Starts is set if op-node starts in spite of the mistake, and would leave a chain.
+	// Starts is set if init writes settings in spite of the mistake, since op-node does no harm with them.
 	Starts bool `json:"-"`
 }
 

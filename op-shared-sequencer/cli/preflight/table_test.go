@@ -163,7 +163,7 @@ var table = map[string]func(*setup){
 		s.running(enginetest.Answers{})
 		s.opts = Options{Ports: true}
 	},
-	"warning: whoever reaches port": func(s *setup) { s.with("--rpc.enable-admin", "--rpc.addr=0.0.0.0") },
+	"warning: whoever reaches port": func(s *setup) { s.with("--rpc.enable-admin", "--shared-sequencer.enabled=false", "--rpc.addr=0.0.0.0") },
 
 	// The set and its keys.
 	"--shared-sequencer.chains: chain 130 of the set is not in it": func(s *setup) { s.with(".chains=10") },

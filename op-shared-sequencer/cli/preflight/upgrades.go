@@ -20,7 +20,7 @@ import (
 
 func (c *checker) risks(risks ...upgrades.Risk) {
 	for _, r := range risks {
-		c.add(Finding{Warning: r.Level < upgrades.Certain, Starts: true}, "%s", r.Text)
+		c.add(Finding{Warning: r.Level < upgrades.Certain}, "%s", r.Text)
 	}
 }
 

@@ -50,7 +50,7 @@ const (
 // Limits are what no client can do with blocks that are made here.
 var Limits = []Lack{
 	{DataLimits, "limits that are set at the client's miner (miner_setMaxDASize, op-geth's --miner.gasprice) do not hold: expected op-node with --rpc.enable-admin, " +
-		"its /sequencer/<chain ID> in op-batcher's --throttle.additional-endpoints, and the least tip sent to op-node after each start (op-shared-sequencer admin <chain ID> miner_setGasPrice); " +
+		"its /sequencer/<chain ID> in op-batcher's --throttle.additional-endpoints, and the least tip sent to op-node (op-shared-sequencer admin <chain ID> miner_setGasPrice); " +
 		"this is said of every unpatched client, also if you have set these", false},
 	{Pending, "the tag pending does not show transactions before their block: expected --shared-sequencer.subblocks.addr, and a client that reads this stream (op-reth: --flashblocks-url)", false},
 }
@@ -88,7 +88,7 @@ func (r *Report) Err() error {
 	return errors.Join(errs...)
 }
 
-// fatal is Err without Conditions. Earlier releases ran on such a client, and an upgrade must not stop its chain.
+// fatal is Err without Conditions. Those stop only that chain, and only while the client takes them: op-node keeps asking it.
 func (r *Report) fatal() error {
 	rest := Report{Lacks: slices.DeleteFunc(slices.Clone(r.Lacks), func(l Lack) bool { return l.Capability == Conditions })}
 	return rest.Err()

@@ -11,9 +11,9 @@ import (
 	"github.com/ethereum/go-ethereum/core/txpool"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/params"
-	"github.com/ethereum/go-ethereum/rpc"
 	"github.com/holiman/uint256"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/upgrades"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 )
 
@@ -125,18 +125,13 @@ func (e *Engine) watchRoots(ctx context.Context) {
 	}
 }
 
-// conditions fails if the client accepts conditional transactions. The call has no arguments, so it sends nothing.
+// conditions fails if the client accepts conditional transactions.
 func (x *examination) conditions(ctx context.Context) error {
-	const invalidParams = -32602
-	err := x.public.CallContext(ctx, nil, "eth_sendRawTransactionConditional")
-	if coded, ok := errors.AsType[rpc.Error](err); ok && coded.ErrorCode() == invalidParams {
-		return errors.New("the client serves eth_sendRawTransactionConditional, and does not tell the conditions: expected it without " +
-			"--rollup.enable-tx-conditional (op-reth) or --rollup.sequencertxconditionalenabled (op-geth), and these calls sent to op-node's /sequencer/<chain ID>")
-	}
-	if err != nil && !answered(err) {
+	err := upgrades.RefusesConditions(ctx, x.public.CallContext)
+	if errors.Is(err, upgrades.ErrConditions) || err != nil && !answered(err) {
 		return err
 	}
-	if err != nil && !unknownMethod(err) {
+	if err != nil {
 		x.Unchecked = append(x.Unchecked, "whether its client takes conditional transactions ("+explain(err)+"): make sure that it has neither "+
 			"--rollup.enable-tx-conditional (op-reth) nor --rollup.sequencertxconditionalenabled (op-geth)")
 	}
