@@ -22,6 +22,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"path/filepath"
 
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/rlp"
@@ -98,10 +99,23 @@ func replace(path string, txs []*types.Transaction) (_ *os.File, size uint64, er
 	if err := out.Flush(); err != nil {
 		return nil, 0, err
 	}
+	// Otherwise the new name can reach the disk before the content does, and a power loss leaves an empty journal.
+	if err := file.Sync(); err != nil {
+		return nil, 0, err
+	}
 	if err := os.Rename(file.Name(), path); err != nil {
 		return nil, 0, err
 	}
+	syncDir(filepath.Dir(path))
 	return file, size, nil
+}
+
+// syncDir makes a rename durable, where the file system can. If it cannot, a power loss may bring the old journal back, whole.
+func syncDir(path string) {
+	if dir, err := os.Open(path); err == nil {
+		dir.Sync()
+		dir.Close()
+	}
 }
 
 // sealSuffix names the file beside a journal that has its SHA-256 at the last clean stop.
