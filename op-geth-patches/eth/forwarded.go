@@ -95,3 +95,6 @@ func (f *forwarded) sample() (txs []*types.Transaction) {
 	rand.Shuffle(len(txs), func(i, j int) { txs[i], txs[j] = txs[j], txs[i] })
 	return txs[:min(len(txs), forwardedQuestions)]
 }
+
+// Forwards says whether transactions are passed on to a sequencer.
+func (s *Ethereum) Forwards() bool { return s.seqRPCService != nil }

@@ -37,6 +37,8 @@ type PoolOffered struct {
 	Refusal   *rpc.JsonError `json:"refusal,omitempty"` // what eth_sendRawTransaction would have answered
 	// Pooled are the sender's transactions in the pool. It is null after a submission, or if they are too large to list.
 	Pooled []hexutil.Bytes `json:"pooled"`
+	// Forwards says that this node passes transactions on to a sequencer. It is false after a submission.
+	Forwards bool `json:"forwards,omitempty"`
 }
 
 // maxListed bounds the bytes of PoolOffered.Pooled.
@@ -58,7 +60,7 @@ func (api *SessionAPI) PoolOffer(ctx context.Context, t miner.Trial, submit bool
 		return nil, err
 	}
 	if !submit || t.Unsigned || !tried.Clear() {
-		return &PoolOffered{Tried: tried, Pooled: listPooled(run.Pooled)}, nil
+		return &PoolOffered{Tried: tried, Pooled: listPooled(run.Pooled), Forwards: api.eth.Forwards()}, nil
 	}
 	_, err = ethapi.SubmitTransaction(ctx, api.eth.APIBackend, run.Tx)
 	return &PoolOffered{Tried: tried, Submitted: true, Refusal: asAnswered(err)}, nil

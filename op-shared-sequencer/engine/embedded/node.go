@@ -76,7 +76,7 @@ type P2P struct {
 	Listen
 	// Key is the node's identity. nil: the one in DataDir, which is created if it is missing.
 	Key *ecdsa.PrivateKey
-	// Peers are dialed until they answer. The limit on the number of peers does not apply to them.
+	// Peers are dialed until they answer, and only they get transactions. The limit on the number of peers does not apply to them.
 	Peers []*enode.Node
 }
 
@@ -158,6 +158,7 @@ func (c *Config) ethConfig() *ethconfig.Config {
 	ec.SyncMode = ethconfig.FullSync // snap, the default, holds payloads back until it has peers
 	ec.StateScheme = rawdb.PathScheme
 	cache := c.Cache.orDefault()
+	ec.RollupTxPoolTrustedPeersOnly = true
 	ec.InteropMessageRPC, ec.InteropMempoolFiltering = c.Ingress, c.Ingress != ""
 	if c.Archive {
 		ec.StateScheme, ec.NoPruning = rawdb.HashScheme, true
