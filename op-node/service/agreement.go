@@ -201,6 +201,9 @@ func (a *agreement) SubmitChange(c *operators.SignedChange) error {
 	if err := a.checkJoin(&c.Change); err != nil {
 		return err
 	}
+	if err := a.checkRegistry(c); err != nil {
+		return err
+	}
 	if err := a.comet.SubmitChange(c); err != nil && !errors.Is(err, cometbft.ErrKnown) {
 		return err
 	}
