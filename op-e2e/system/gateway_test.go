@@ -277,7 +277,7 @@ func (w tallyWallet) knows(tx *types.Transaction) {
 	w.t.Helper()
 	w.until("a waiting transaction to be found", func(ctx context.Context) (bool, error) {
 		found, waits, _ := w.eth.TransactionByHash(ctx, tx.Hash())
-		return waits && found.Hash() == tx.Hash(), nil
+		return waits && found.Nonce() == tx.Nonce(), nil // it comes without its signature
 	})
 }
 

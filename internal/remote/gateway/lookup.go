@@ -32,27 +32,25 @@ func (s *server) find(ctx context.Context, method string, hash common.Hash) (ans
 	return answer, err
 }
 
-// lookUp adds the sequencer's transactions to an answer of the client.
-func (s *server) lookUp(ctx context.Context, method string, hash common.Hash, show func(*bundlepool.WalletTx) (any, error)) (any, error) {
-	if err := s.chain.Admit(ctx, ethrpc.CostRead); err != nil {
-		return nil, err
-	}
-	known, err := s.find(ctx, method, hash)
-	if w := s.Pool.WalletTxByHash(s.chain.ID, hash); err == nil && absent(known) && w.Live() {
-		return show(w)
+// GetTransactionByHash also finds those at the sequencer. With its signature, anybody could have one run alone, through the mempool.
+func (m *eth) GetTransactionByHash(ctx context.Context, hash common.Hash) (json.RawMessage, error) {
+	known, err := m.lookUp(ctx, "eth_getTransactionByHash", hash)
+	if w := m.Pool.WalletTxByHash(m.chain.ID, hash); err == nil && absent(known) && w.Live() {
+		return ethrpc.Unsigned(w.From, w.Tx)
 	}
 	return known, err
 }
 
-func (m *eth) GetTransactionByHash(ctx context.Context, hash common.Hash) (any, error) {
-	return m.lookUp(ctx, "eth_getTransactionByHash", hash, func(w *bundlepool.WalletTx) (any, error) { return ethrpc.Pending(w.From, w.Tx) })
+// GetRawTransactionByHash finds only the client's, for the same reason.
+func (m *eth) GetRawTransactionByHash(ctx context.Context, hash common.Hash) (json.RawMessage, error) {
+	return m.lookUp(ctx, "eth_getRawTransactionByHash", hash)
 }
 
-func (m *eth) GetRawTransactionByHash(ctx context.Context, hash common.Hash) (any, error) {
-	return m.lookUp(ctx, "eth_getRawTransactionByHash", hash, func(w *bundlepool.WalletTx) (any, error) {
-		raw, err := w.Tx.MarshalBinary()
-		return hexutil.Bytes(raw), err
-	})
+func (s *server) lookUp(ctx context.Context, method string, hash common.Hash) (json.RawMessage, error) {
+	if err := s.chain.Admit(ctx, ethrpc.CostRead); err != nil {
+		return nil, err
+	}
+	return s.find(ctx, method, hash)
 }
 
 // GetTransactionReceipt fails for a transaction that was dropped. With null a wallet would wait for ever.
