@@ -243,7 +243,7 @@ func (x *execution) transaction(ctx context.Context, index int, it *sequence.Bun
 
 // causeOf is Hindered if a message may be accepted later.
 func causeOf(bad *executor.MessageError) outcome.Cause {
-	if errors.Is(bad, executor.RuleHistory) || bad.Rule == executor.RuleOverdue || bad.Rule == executor.RuleDoomed {
+	if errors.Is(bad, executor.RuleHistory) || slices.Contains([]executor.Rule{executor.RuleOverdue, executor.RuleDoomed, executor.RuleLockbox}, bad.Rule) {
 		return outcome.Hindered
 	}
 	return outcome.Failed

@@ -14,4 +14,5 @@
 //     (doomed.go).
 //   - Operators see an external chain differently: they vote by their own view. A leader that loses a round leaves external
 //     messages out, with a back-off (external.go, internal/messages/external).
+//   - The chains of a dependency set have separate lockboxes: leaders leave out what relays ether, and vote as before (ether.go).
 package executor

@@ -19,8 +19,8 @@ func (s *Slot) LaterOnly() bool { return s.x.laterOnly.Load() }
 // Leading is a Slot as a leader fills it: Apply also follows this operator's own policy.
 type Leading struct{ *Slot }
 
-// Postponed is the error of Leading.Apply for messages that this operator cannot include yet, by RuleHistory. It
-// names all such transactions at once, so that a fill can go on without them, however many the pool has.
+// Postponed is the error of Leading.Apply for messages that this operator cannot include yet, by RuleHistory or RuleLockbox.
+// It names all such transactions at once, so that a fill can go on without them, however many the pool has.
 type Postponed struct {
 	First *MessageError
 	Txs   []common.Hash
@@ -36,10 +36,11 @@ const maxPostponed = 4096
 type postponed struct {
 	chain   sequence.ChainID
 	message messages.ExecutingMessage
+	rule    Rule
 }
 
 // Apply is Slot.Apply. With SetLaterOnly, it refuses a message of the slot's timestamp by RuleOrder: the
-// message is valid in a later slot. It also follows SetAtRisk and Replaced. Its error may be a *Postponed.
+// message is valid in a later slot. It also follows SetAtRisk, Replaced and SetEtherHold. Its error may be a *Postponed.
 func (l Leading) Apply(chain sequence.ChainID, txs []Tx) error {
 	var later *Postponed
 	for i := range txs {
@@ -52,14 +53,14 @@ func (l Leading) Apply(chain sequence.ChainID, txs []Tx) error {
 		if bad == nil {
 			continue
 		}
-		if bad.Rule != RuleHistory {
+		if bad.Rule != RuleHistory && bad.Rule != RuleLockbox {
 			return bad
 		}
 		if later == nil {
 			later = &Postponed{First: bad}
 		}
 		later.Txs = append(later.Txs, tx.Hash)
-		l.x.postponed.Add(tx.Hash, postponed{chain, bad.Message})
+		l.x.postponed.Add(tx.Hash, postponed{chain, bad.Message, bad.Rule})
 	}
 	if later != nil {
 		return later
@@ -89,7 +90,10 @@ func (l Leading) objection(chain sequence.ChainID, tx *Tx) *MessageError {
 			return no.at(chain, l.slot, tx.Hash, uint32(tx.Logs[n].Index), m)
 		}
 	}
-	return nil
+	if len(tx.refused) > 0 { // Slot.Apply refuses it for good, so it must not wait
+		return nil
+	}
+	return l.heldEther(chain, tx)
 }
 
 // Waiting returns the transactions that Apply has postponed, and would postpone again. A fill need not run them.
@@ -105,6 +109,9 @@ func (l Leading) Waiting() (txs []common.Hash) {
 }
 
 func (l Leading) waits(p *postponed) bool {
+	if p.rule == RuleLockbox {
+		return l.EtherHold(p.chain) != nil
+	}
 	initiating, no := l.x.link(p.chain, uint64(l.slot), &p.message)
 	if no == nil {
 		no = l.find(initiating, &p.message)

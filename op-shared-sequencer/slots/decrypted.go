@@ -83,7 +83,7 @@ func (f *front) lead(ctx context.Context) error {
 	for _, d := range work.Due {
 		v := sequence.Verdict{Kind: sequence.Declined}
 		if !work.Decline {
-			if v, err = f.try(ctx, d, f.relayer, f.objection(d)); err != nil {
+			if v, err = f.tryOwn(ctx, d); err != nil {
 				return err
 			}
 			if v.Kind == sequence.Declined && f.hindered(d) {
@@ -144,7 +144,7 @@ func (f *front) repeat(ctx context.Context, d *lane.Decrypted, stated sequence.V
 			relays = append(relays, st.Transactions...)
 		}
 	}
-	own, err := f.try(ctx, d, relay.Given(relays, relay.Config{Gas: envelope.RelayGas}), "")
+	own, err := f.try(ctx, d, relay.Given(relays, relay.Config{Gas: envelope.RelayGas}), executor.Repeatable{Slot: f.slot.logs}, "")
 	switch {
 	case err != nil:
 		return err
@@ -164,7 +164,7 @@ func (f *front) repeat(ctx context.Context, d *lane.Decrypted, stated sequence.V
 
 // mayDecline says whether a bundle would end if this operator led.
 func (f *front) mayDecline(ctx context.Context, d *lane.Decrypted) error {
-	own, err := f.try(ctx, d, f.relayer, f.objection(d))
+	own, err := f.tryOwn(ctx, d)
 	if err == nil && own.Kind != sequence.Declined && own.Kind != sequence.Failed {
 		err = fmt.Errorf("%w: bundle %s is declined, and this operator can run it", lane.ErrRefused, d.Hash)
 	}
@@ -186,8 +186,13 @@ func (f *front) objection(d *lane.Decrypted) string {
 	return ""
 }
 
+// tryOwn comes to the verdict that this operator would give as leader.
+func (f *front) tryOwn(ctx context.Context, d *lane.Decrypted) (sequence.Verdict, error) {
+	return f.try(ctx, d, f.relayer, holdingEther{executor.Repeatable{Slot: f.slot.logs}}, f.objection(d))
+}
+
 // try comes to the verdict on a bundle. After an error the blocks cannot be completed.
-func (f *front) try(ctx context.Context, d *lane.Decrypted, relayer builder.Relayer, objection string) (v sequence.Verdict, err error) {
+func (f *front) try(ctx context.Context, d *lane.Decrypted, relayer builder.Relayer, check builder.Checker, objection string) (v sequence.Verdict, err error) {
 	chains, blocks := d.Bundle.Chains(), map[sequence.ChainID]*builder.Block{}
 	for _, id := range chains {
 		b := f.slot.block(id)
@@ -205,7 +210,7 @@ func (f *front) try(ctx context.Context, d *lane.Decrypted, relayer builder.Rela
 	case objection != "":
 		v.Kind, f.Failures[d.Envelope] = sequence.Declined, &bundlepool.Failure{Item: -1, Reason: objection}
 	default:
-		v, err = f.attempt(ctx, d, blocks, &meteredRelayer{of: relayer, limit: d.Relays})
+		v, err = f.attempt(ctx, d, blocks, &meteredRelayer{of: relayer, limit: d.Relays}, check)
 	}
 	if v.Kind == sequence.NoRoom {
 		f.closed = append(f.closed, chains...)
@@ -213,8 +218,8 @@ func (f *front) try(ctx context.Context, d *lane.Decrypted, relayer builder.Rela
 	return v, err
 }
 
-func (f *front) attempt(ctx context.Context, d *lane.Decrypted, blocks map[sequence.ChainID]*builder.Block, relayer *meteredRelayer) (sequence.Verdict, error) {
-	at := builder.Attempt{Slot: f.slot.Time, Blocks: blocks, Check: executor.Repeatable{Slot: f.slot.logs}, Relayer: relayer, Obliged: true}
+func (f *front) attempt(ctx context.Context, d *lane.Decrypted, blocks map[sequence.ChainID]*builder.Block, relayer *meteredRelayer, check builder.Checker) (sequence.Verdict, error) {
+	at := builder.Attempt{Slot: f.slot.Time, Blocks: blocks, Check: check, Relayer: relayer, Obliged: true}
 	if err := f.charge(ctx, &at); err != nil {
 		return sequence.Verdict{}, err
 	}
@@ -243,6 +248,8 @@ func (f *front) attempt(ctx context.Context, d *lane.Decrypted, blocks map[seque
 	case engine.BlockFull(at.Refusal) && f.Subblock.Index > 0: // a bundle that waited from the first on would close whole slots
 		return sequence.Verdict{Kind: sequence.NoRoom, Relays: relayer.made}, nil
 	case engine.BlockFull(at.Refusal):
+	case errors.Is(at.Refusal, executor.RuleLockbox):
+		return sequence.Verdict{Kind: sequence.Declined}, nil // by this operator's view of L1
 	case relayer.broken, errors.Is(at.Refusal, executor.RuleHistory), at.Refusal != nil && !message && d.Bundle.Items[failed.Item].Relay():
 		return sequence.Verdict{Kind: sequence.Declined}, nil // with another operator's relayer or history it may run
 	}

@@ -98,6 +98,6 @@ func (s *source) countExpired(oldest uint64) {
 	if len(gone) > 0 {
 		m := gone[0]
 		s.cfg.Log.Warn("Messages have expired without a relay", "chain", s.id, "messages", len(gone),
-			"block", m.BlockNumber, "log", m.Index, "destination", m.Dest, "reverted", m.failed, "paused", m.held)
+			"block", m.BlockNumber, "log", m.Index, "destination", m.Dest, "reverted", m.failed, "held", m.held)
 	}
 }

@@ -300,6 +300,9 @@ func (o *outcome) relay(input []byte) error {
 	if !o.markExecuted(word(4), payload) {
 		return errors.New("the message is relayed already")
 	}
+	if bytes.Equal(payload[4*32:], ether) {
+		o.log(predeploys.SuperchainETHBridgeAddr, nil, crypto.Keccak256Hash([]byte("RelayETH(address,address,uint256,uint256)")))
+	}
 	o.log(predeploys.L2toL2CrossDomainMessengerAddr, nil, relayedTopic,
 		common.BytesToHash(word(4)), common.BytesToHash(payload[3*32:4*32]), crypto.Keccak256Hash(payload))
 	return nil
