@@ -69,6 +69,8 @@ type Offered struct {
 	Refusal   *rpc.JsonError `json:"refusal"` // by the mempool, of one that was Submitted
 	// Pooled are all of the sender's transactions in the mempool. It is nil if the engine does not tell.
 	Pooled []hexutil.Bytes `json:"pooled"`
+	// Forwards says that the engine passes transactions on to another node. It is also false if the engine does not tell.
+	Forwards bool `json:"forwards"`
 }
 
 // WatchedCall is the answer to an eth_call.

@@ -1,8 +1,8 @@
 // Package gateway is an Ethereum RPC for each chain, at which ordinary calls and transactions may reach other chains.
 //
 // An answer is that of one chain with all the contracts, or an error that says "try again". Only remote work takes the sequencer's
-// time: calls as queries, transactions as bundles. The gateway stores nothing but caches, so every operator gives the same
-// answers, also after a restart.
+// time: calls as queries, transactions as bundles. No answer depends on what a gateway stores, so every operator gives the
+// same ones, also after a restart.
 //
 //   - The router calls a fixed address before it reverts. A trial watches for that, at this node's engine (front.go), or else
 //     with the client's standard methods (standard.go).
@@ -15,7 +15,10 @@
 //     (internal/market/fees/measure.go).
 //   - The bundle pool is the mempool of remote transactions (bundlepool/wallettx.go). Each operator applies replacement by nonce to
 //     what it receives, and keeps an outbid plain transaction out of its fills. So gossip, restarts, reorgs and endings are those
-//     of bundles.
+//     of bundles. One that has shown no remote call is renewed for as long as a mempool would keep it (renew.go).
+//   - A hash means that a leader can get the transaction. So a node without a way to the leaders refuses all (Config.Leaderless),
+//     and a follower whose client does not forward refuses those for the mempool (forwarding.go).
+//   - While leaders hold the ether of a dependency set, its gateways refuse what bridges any (ether.go).
 //
 // # When a transaction goes to the mempool
 //

@@ -24,7 +24,8 @@ const (
 // front is this node's engine, if that is also the gateway's client. If it is not, the engine must neither submit nor answer:
 // users would miss their transactions at the client, and the engine may lack what the client has confirmed.
 type front struct {
-	engine.Front // nil: the client is another, or that is not known
+	engine.Front      // nil: the client is another, or that is not known
+	foreign      bool // the client is known to be another
 	until        time.Time
 	// An unpatched client cannot watch a call, and the op-geth of an earlier release takes no offer either.
 	noOffers, noWatching atomic.Bool
@@ -40,11 +41,20 @@ func (s *server) front(ctx context.Context) *front {
 	found := &front{until: s.Clock.Now().Add(identityTime)}
 	var err error
 	found.Front, err = s.identify(ctx)
+	found.foreign = found.Front == nil
 	if err != nil {
-		found = &front{Front: known.Front, until: s.Clock.Now().Add(identityRetry)}
+		found = &front{Front: known.Front, foreign: known.foreign, until: s.Clock.Now().Add(identityRetry)}
 	}
 	s.identity.Store(found)
 	return found
+}
+
+// isForeign says whether the client is known not to be this node's engine. It waits for a check that is under way.
+func (s *server) isForeign(ctx context.Context) bool {
+	s.front(ctx)
+	s.identifying.Lock()
+	defer s.identifying.Unlock()
+	return s.identity.Load().foreign
 }
 
 // identify has the client make a filter, whose ID is random, and asks the engine to remove it. URLs would not tell: the two have

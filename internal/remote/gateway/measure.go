@@ -34,6 +34,9 @@ func (s *server) measure(ctx context.Context, tx *signed, earlier []*types.Trans
 	if err != nil || a.Needs == nil {
 		return m, nil //nolint:nilerr // viem never retries a send, so it goes without
 	}
+	if refusal := s.etherRefusal(); refusal != nil && a.BridgesEther {
+		return m, refusal
+	}
 	if a.Dropped && a.Sender.Nonce == tx.Nonce() { // else an earlier one's remote calls may change that
 		return m, dropped(&bundlepool.WalletTx{Tx: tx.Transaction, Reason: a.Reason})
 	}
@@ -77,11 +80,12 @@ func (s *server) measureLater(ctx context.Context, tx *signed, b *sequence.Bundl
 	s.unmeasured.Add(tx.Hash(), &unmeasured{request: context.WithoutCancel(ctx), tx: tx, bundle: b})
 }
 
-// MeasureWaiting makes one round of tries at the transactions that wait without a measure. Only one may run at a time, so it is
-// for a gateway without Config.MeasureAgain.
+// MeasureWaiting makes one round of tries at the transactions that wait without a measure, and renews those that are due. Only one
+// may run at a time, so it is for a gateway without Config.MeasureAgain.
 func (g *Gateway) MeasureWaiting() {
 	for _, s := range g.measurers {
 		s.measureWaiting()
+		s.renewWaiting()
 	}
 }
 
@@ -91,6 +95,7 @@ func (s *server) keepMeasuring() {
 		select {
 		case <-time.After(s.MeasureAgain):
 			s.measureWaiting()
+			s.renewWaiting()
 		case <-s.running.Done():
 			return
 		}

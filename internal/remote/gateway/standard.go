@@ -66,17 +66,21 @@ func (s *server) tryAtClient(ctx context.Context, tx *signed, at standing) (tria
 		t.pooledBytes = sizeOfPooled(pooled)
 		earlier, next = s.queue(tx.from, pooled, next, tx.Nonce())
 	}
-	var calls []ethrpc.Call
-	for _, each := range append(earlier, tx.Transaction) {
-		calls = append(calls, ethrpc.NewCall(tx.from, each))
-	}
-	t.evidence, t.failure = s.tryNext(ctx, calls, head, nil) // what cannot be tried goes to the sequencer
+	t.evidence, t.failure = s.tryNext(ctx, callsOf(tx, earlier), head, nil) // what cannot be tried goes to the sequencer
 	t.early = next < tx.Nonce() || uint64(head) < agreed.Number
 	t.exact = t.exact && !t.early
 	if !t.exact && t.selfSufficient {
 		t.selfSufficient = s.findsItsCode(ctx, tx)
 	}
 	return t, nil
+}
+
+// callsOf returns a transaction as a call, after its sender's earlier ones.
+func callsOf(tx *signed, earlier []*types.Transaction) (calls []ethrpc.Call) {
+	for _, each := range earlier {
+		calls = append(calls, ethrpc.NewCall(tx.from, each))
+	}
+	return append(calls, tx.call)
 }
 
 func (s *server) findsItsCode(ctx context.Context, tx *signed) bool {

@@ -24,11 +24,40 @@ const (
 // take routes a transaction. If it stays unplaced without an error, the caller submits it to the client. With submit the engine
 // may pass it to the mempool itself, which saves a round trip and the recovery of its sender.
 func (s *server) take(ctx context.Context, tx *signed, submit bool) (placement, error) {
+	if tx != nil && s.Pool.WalletTxByHash(s.chain.ID, tx.Hash()).Live() { // wallets send again, and so do balancers
+		return atSequencer, nil
+	}
+	if err := s.checkWanted(ctx, tx); err != nil {
+		return unplaced, err
+	}
+	deadEnd := s.checkMempool(ctx)
+	placed, err := s.place(ctx, tx, submit && deadEnd == nil)
+	if placed == unplaced && err == nil {
+		return unplaced, deadEnd
+	}
+	return placed, err
+}
+
+// checkWanted refuses a transaction whichever pool it would go to. tx may be nil.
+func (s *server) checkWanted(ctx context.Context, tx *signed) error {
+	if tx != nil && isProbe(tx) {
+		return errProbe
+	}
+	if s.Leaderless != nil {
+		if why := s.Leaderless(s.chain.ID); why != "" {
+			return tryAgain(kindClientRefuses, client.CodeUnavailable, "this node takes no transactions for chain %s, as %s: use another one", s.chain.ID, why)
+		}
+	}
+	if tx == nil {
+		return nil
+	}
+	return s.checkEther(ctx, tx)
+}
+
+// place is take for a transaction that is wanted.
+func (s *server) place(ctx context.Context, tx *signed, submit bool) (placement, error) {
 	if tx == nil { // the client says what is wrong with it
 		return unplaced, nil
-	}
-	if s.Pool.WalletTxByHash(s.chain.ID, tx.Hash()).Live() { // wallets send again, and so do balancers
-		return atSequencer, nil
 	}
 	t, err := s.try(ctx, tx, submit)
 	switch {
@@ -74,7 +103,8 @@ func (s *server) sequence(ctx context.Context, tx *signed, t *trial) (placement,
 	} else if err != nil {
 		return unplaced, err
 	}
-	err = s.enqueue(ctx, tx, m.certain, to)
+	isRemote := verdictOf(t.evidence) == remote || m.found.Bracketed()
+	err = s.enqueue(ctx, tx, m.certain, to, isRemote)
 	if err == nil && isPlainOrCancels(tx, verdictOf(t.evidence)) && from.pooled[tx.Nonce()] != nil {
 		s.replaceInMempool(ctx, tx)
 	}
@@ -119,15 +149,25 @@ func (s *server) neighboursPooled(tx *signed, from sender) bool {
 }
 
 // enqueue makes a bundle of a transaction. One that has no other way waits for a place among its sender's.
-func (s *server) enqueue(ctx context.Context, tx *signed, needs *fees.Measure, to route) (err error) {
+func (s *server) enqueue(ctx context.Context, tx *signed, needs *fees.Measure, to route, isRemote bool) (err error) {
+	lives := sequence.Slot(renewedLifetime)
+	if isRemote {
+		lives = lifetime
+	}
 	var b *sequence.Bundle
 	await(ctx, holdTime, func() bool {
-		b = bundlepool.WalletTxBundle(s.chain.ID, tx.raw, s.Pool.Earliest()+lifetime)
+		b = bundlepool.WalletTxBundle(s.chain.ID, tx.raw, s.Pool.Earliest()+lives)
 		_, err = s.Sequencer.SendMeasured(b, needs)
 		return client.ErrorCode(err) != client.CodeSenderLimit || to != toSequencer
 	})
-	if err == nil && needs == nil {
+	if err != nil {
+		return err
+	}
+	if needs == nil {
 		s.measureLater(ctx, tx, b)
 	}
-	return err
+	if !isRemote {
+		s.renewals.byTx.Add(tx.Hash(), renewal{Tx: tx.Hash(), Expiry: b.Expiry, Until: b.Expiry - lives + mempoolLifetime})
+	}
+	return nil
 }

@@ -65,6 +65,7 @@ type world struct {
 	requests int              // over HTTP, where a batch is one
 	answer   *synccall.Answer // nil: the sequencer is busy
 	tried    *engine.Tried    // nil: the node's engine is not the client
+	forwards bool             // the engine says so
 	offerErr error
 	pooled   []hexutil.Bytes
 	watched  *engine.WatchedCall // nil: the engine cannot watch
@@ -77,7 +78,7 @@ func newWorld(t *testing.T, changes ...func(*Config)) *world {
 	quiet := log.NewLogger(log.DiscardHandler())
 	w := &world{t: t, pool: bundlepool.New(bundlepool.DefaultConfig(chainA), quiet), heads: gethrpc.NewServer(), asked: map[string]int{}, answers: map[string]any{
 		"eth_blockNumber": "0x64", "eth_getTransactionCount": "0x0", "eth_getBalance": "0xffffffffff", "eth_getCode": "0xf1", "eth_call": "0x01",
-		"eth_createAccessList": map[string]any{}, "eth_sendRawTransaction": common.Hash{}, "eth_newBlockFilter": "0x1",
+		"eth_createAccessList": map[string]any{}, "eth_sendRawTransaction": common.Hash{}, "eth_newBlockFilter": "0x1", "debug_traceMemory": "0x10000000",
 	}}
 	w.clock = clock.NewDeterministicClock(time.Unix(int64(now), 0))
 	w.pool.Advance(now)
@@ -140,7 +141,7 @@ func (e ownEngine) WatchCall(context.Context, common.Address, ...any) (engine.Wa
 func (e ownEngine) Offer(_ context.Context, _ engine.Trial, submit bool) (out engine.Offered, err error) {
 	e.w.locked(func() {
 		e.w.asked["offer"]++
-		out, err = engine.Offered{Tried: *e.w.tried, Pooled: append([]hexutil.Bytes{}, e.w.pooled...)}, e.w.offerErr
+		out, err = engine.Offered{Tried: *e.w.tried, Pooled: append([]hexutil.Bytes{}, e.w.pooled...), Forwards: e.w.forwards}, e.w.offerErr
 	})
 	out.Balance = (*hexutil.Big)(big.NewInt(params.Ether))
 	out.Submitted = submit && out.InTurn && !out.Reaches

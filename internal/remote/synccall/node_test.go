@@ -73,6 +73,8 @@ type node struct {
 	reorgs  byte
 	records records
 
+	etherHeld atomic.Bool
+
 	// Anew after a restart.
 	pool    *watchedPool
 	leader  *builder.Builder
@@ -188,6 +190,7 @@ var (
 
 	fallsBack = common.Address{0xaa, 1} // to 0, if its call fails
 	redeems   = common.Address{0xaa, 2} // an odd input grants the number below it, with which it then calls
+	bridges   = common.Address{0xaa, 3} // its ether to chain B, with sendETH
 
 	// These take their input as an offset in memory, which costs them the gas of heavy.
 	toils       = common.Address{0xb4}    // a view
@@ -224,6 +227,7 @@ func apps(chain uint64) map[common.Address]*program.Program {
 		return p.Op(vm.AND, vm.PUSH0, vm.MSTORE).Return(0, 32)
 	}
 	grants := code().Push(1).Op(vm.PUSH0, vm.CALLDATALOAD, vm.AND, vm.DUP1, vm.PUSH0, vm.CALLDATALOAD, vm.SUB, vm.DUP1, vm.SLOAD, vm.DUP3, vm.OR, vm.SWAP1, vm.SSTORE, vm.ISZERO)
+	sendETH := sendETHTo(counter)
 	granted := goesOnIf(goesOnIf(grants, vm.RETURN).Op(vm.PUSH0, vm.CALLDATALOAD, vm.SLOAD), vm.REVERT)
 	return map[common.Address]*program.Program{
 		counter:  code().Op(vm.PUSH0, vm.SLOAD).Push(1).Op(vm.ADD, vm.DUP1, vm.PUSH0, vm.SSTORE, vm.PUSH0, vm.MSTORE).Return(0, 32),
@@ -240,6 +244,7 @@ func apps(chain uint64) map[common.Address]*program.Program {
 
 		fallsBack: tries(code(), there(counter)).Op(vm.PUSH0, vm.MLOAD, vm.MUL, vm.PUSH0, vm.MSTORE).Return(0, 32),
 		redeems:   calls(granted, there(counter)),
+		bridges:   code().Mstore(sendETH, 0).Op(vm.PUSH0, vm.PUSH0).Push(len(sendETH)).Op(vm.PUSH0, vm.CALLVALUE).Push(predeploys.SuperchainETHBridgeAddr).Op(vm.GAS, vm.CALL),
 
 		toils:       code().Op(vm.PUSH0, vm.CALLDATALOAD, vm.MLOAD),
 		sweeps:      sweep(toils, there(enginetest.Echo)),
@@ -271,6 +276,7 @@ func newNode(t *testing.T, dailyEther float64) *node {
 		depset.NewStaticConfigDependencySet(map[eth.ChainID]*depset.StaticConfigDependency{ofAnotherSet.ID(): {}}))})
 	cfg.DependencySet = must(depset.NewStaticConfigDependencySet(deps))
 	n.exec = must(executor.New(cfg))
+	n.exec.SetEtherHold(n.etherHold)
 	n.restart()
 	for _, r := range n.rollups {
 		setup := [][]byte{r.Call(3, 0, predeploys.DeterministicDeploymentProxyAddr, slices.Concat(make([]byte, 32), secondRouter().Bytecode.Object), 8_000_000)}
@@ -282,6 +288,13 @@ func newNode(t *testing.T, dailyEther float64) *node {
 	}
 	n.seal()
 	return n
+}
+
+func (n *node) etherHold(sequence.ChainID) error {
+	if n.etherHeld.Load() {
+		return errSeparate
+	}
+	return nil
 }
 
 var jwtSecret = [32]byte{1}
@@ -373,7 +386,7 @@ func (n *node) restart() {
 	gateways := must(gateway.New(gateway.Config{
 		Clients:   map[sequence.ChainID]*gateway.Client{home: client, there.ID: must(gateway.Dial(there.wires.public))},
 		Sequencer: sometimesBusy{n.api, &n.busy}, GoingTip: n.quotes.GoingTip, Pool: pool, Tips: n.runner.Tips, Prices: n.runner.Prices, Subsidy: n.subsidy,
-		Sets: n.exec.Sets(), Cadences: n.exec.Cadences(), FeeCap: 1, ListTime: time.Hour, Clock: n.clock, Log: quiet, Head: n.runner.Head,
+		Sets: n.exec.Sets(), Cadences: n.exec.Cadences(), FeeCap: 1, ListTime: time.Hour, Clock: n.clock, Log: quiet, Head: n.runner.Head, EtherHold: n.etherHold,
 		Engines: map[sequence.ChainID]engine.Engine{home: n.rollups[chainA].watched.Engine, there.ID: there.watched.Engine},
 		Rollups: map[sequence.ChainID]*oprollup.Config{home: n.rollups[chainA].Rollup, there.ID: there.Rollup}, Rules: stock.ChainConfig,
 		Behind: func() string { return map[bool]string{true: "it is behind the set"}[n.behind.Load()] },
@@ -416,7 +429,7 @@ func (n *node) open() {
 		}
 		n.task.Blocks = append(n.task.Blocks, &builder.Block{Chain: r.ID, Session: timed{r.session, n.clock, n.megagas}, Synchronous: id != single})
 	}
-	n.task.Check = n.exec.Begin(n.slot, parents)
+	n.task.Check = executor.Leading{Slot: n.exec.Begin(n.slot, parents)}
 	n.pool.Advance(n.slot)
 	n.runner.Opened(state)
 }

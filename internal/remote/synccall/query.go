@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/ethereum/go-ethereum/core/types"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/ethbridge"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -84,10 +86,12 @@ type Answer struct {
 	Needs *fees.Measure
 	// Dropped says that such a transaction would get no receipt: see Insists, and Abort.Apart.
 	Dropped bool
-	Sender  engine.Account // of a call that is Sent, before Earlier
-	Trace   *client.Frame  // over all chains, without the router's frames
-	Budget  *client.Budget // beside the Trace of a remote call
-	Work    uint64         // gas that finding the answer took
+	// BridgesEther says that such a transaction would move ether between chains.
+	BridgesEther bool
+	Sender       engine.Account // of a call that is Sent, before Earlier
+	Trace        *client.Frame  // over all chains, without the router's frames
+	Budget       *client.Budget // beside the Trace of a remote call
+	Work         uint64         // gas that finding the answer took
 }
 
 // Answer runs the discovery of a query's transaction. revertReason is that of Abort.Explain.
@@ -160,9 +164,19 @@ func (d *Discovery) Answer(ctx context.Context, q Query, revertReason func([]byt
 			return nil, err
 		}
 	}
+	a.BridgesEther = a.Succeeded && d.bridgesEther()
 	a.Work = d.Work
 	a.Trace, err = d.trace()
 	return a, err
+}
+
+// bridgesEther goes by the runs that the blocks would have.
+func (d *Discovery) bridgesEther() bool {
+	runs := d.Runs
+	if d.alone {
+		runs = runs[:1]
+	}
+	return slices.ContainsFunc(runs, func(run *engine.Probed) bool { return run != nil && slices.ContainsFunc(run.Logs, ethbridge.Moves) })
 }
 
 // rerun runs a transaction as its block would, once the search has ended. It has failed if its bracket has.

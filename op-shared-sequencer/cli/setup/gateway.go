@@ -23,7 +23,7 @@ func (r *run) warnOfGateway() {
 		return
 	}
 	if r.follows() && len(r.ForwardTo) < len(r.Chains) {
-		r.warn("--gateway: plain transactions stay at this follower, unless its clients forward them: give --forward-to for each chain")
+		r.note("--gateway: this follower refuses a chain's plain transactions, unless that chain's client forwards them: --forward-to sets that up")
 	}
 	for _, c := range r.Chains {
 		if c.Engine != "" && !strings.HasPrefix(c.Public, "http") {
