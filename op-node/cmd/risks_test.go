@@ -26,7 +26,7 @@ func withRollup(t *testing.T, old, replacement string) []string {
 
 func TestWhichSettingsAreRefused(t *testing.T) {
 	const genesisHash, shared = `"hash":"0xdbf6a80f`, "--shared-sequencer.enabled"
-	set := "--dependency-set=" + writeIn(t, t.TempDir(), "depset.json", `{"dependencies": {"10": {}, "11": {}}}`)
+	set := "--dependency-set=" + writeIn(t, t.TempDir(), "depset.json", `{"dependencies": {"10": {}, "11": {}, "130": {}}}`)
 	for name, tt := range map[string]struct {
 		args    []string
 		refusal string
@@ -34,12 +34,12 @@ func TestWhichSettingsAreRefused(t *testing.T) {
 		"none":                      {nil, ""},
 		"flags of earlier releases": {[]string{shared, "--shared-sequencer.fault-proofs.strict", "--shared-sequencer.gateway.signal-retries"}, ""},
 		"a missing chain outside the registry": {
-			append(withRollup(t, genesisHash, `"hash":"0x11111111`), set, "--vn.130.interop.dependency-set="), "chain 11 of its dependency set is not in --chains",
+			append(withRollup(t, genesisHash, `"hash":"0x11111111`), set), "chain 10: chain 11 of its dependency set is not in --chains",
 		},
 		"Alt-DA without a server": {
 			withRollup(t, "{", `{"alt_da": {"da_commitment_type": "GenericCommitment", "da_challenge_window": 1, "da_resolve_window": 1},`), "has no DA server",
 		},
-		"a fork that the registry has":            {withRollup(t, `"karst_time"`, `"karst"`), "karst_time is"},
+		"another set than the registry's":         {[]string{set}, "in the Superchain Registry"},
 		"another sequencer's filter":              {[]string{shared, "--shared-sequencer.chains=10"}, "same-slot-messages"},
 		"the same, with a choice":                 {[]string{shared, "--shared-sequencer.chains=10", "--shared-sequencer.same-slot-messages"}, ""},
 		"an unknown upgrade only stops its chain": {withRollup(t, "{", `{"mesa_time": 1700000000,`), ""},
