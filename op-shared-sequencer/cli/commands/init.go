@@ -46,7 +46,7 @@ func (a *app) initCommand() *cli.Command {
 			&cli.BoolFlag{Name: "hand-over", Usage: "With --host, at a solo operator that runs: the new set takes its chains over. Nodes that are given its card stand by until then."},
 			&cli.BoolFlag{Name: "take-over", Usage: "With --operators: fail unless one of the cards is that of init --hand-over. Without that card, the node would not stand by."},
 			&cli.BoolFlag{Name: "follower", Usage: "Set up a chain owner's follower instead of an operator. It needs your chain's p2p-<chain>.key in --from."},
-			&cli.StringSliceFlag{Name: "forward-to", Usage: "With --follower: an operator's gateway or client, to which a chain's client forwards transactions, as <chain>=<URL>."},
+			&cli.StringSliceFlag{Name: "forward-to", Usage: "With --follower: an operator's gateway, to which a chain's client forwards transactions, as <chain>=<URL>."},
 			&cli.PathFlag{Name: "forward-ca", Usage: "PEM file with the certificates to trust at --forward-to, such as the tls.crt of the operator's init --tls.", TakesFile: true},
 			&cli.BoolFlag{Name: "sentry", Usage: "Set up a sentry instead of an operator. It needs --host."},
 			&cli.StringSliceFlag{Name: "behind", Usage: "Instead of --host: the card of a sentry (repeatable). The operator then connects only to these.", TakesFile: true},
