@@ -24,8 +24,8 @@ func (b *Backlog) Lacks(chain sequence.ChainID, balance *big.Int) {
 // fundsEvery is the number of rounds between two looks at a balance that suffices.
 const fundsEvery = 15
 
-// dust is a balance in wei that is as good as none: it pays for a million gas at 0.1 gwei.
-var dust = big.NewInt(1e14)
+// IsDust says whether a balance in wei is as good as none: it does not pay for a million gas at 0.1 gwei.
+func IsDust(balance *big.Int) bool { return balance.Cmp(big.NewInt(1e14)) < 0 }
 
 // needsRelayer says whether bundles and remote calls can need the relayer on the chain, whatever the policy for plain messages is.
 func (s *source) needsRelayer() bool {
@@ -53,7 +53,7 @@ func (s *source) watchFunds(ctx context.Context) {
 		}
 		balance := looked.Transactions[0].Balance
 		s.cfg.Balance(s.id, balance)
-		if balance.Cmp(dust) < 0 || lacked != nil && balance.Cmp(lacked) == 0 {
+		if IsDust(balance) || lacked != nil && balance.Cmp(lacked) == 0 {
 			text = fmt.Sprintf("the relayer has too little ether on chain %s, so this operator leads without relays and remote calls there: send ether to %s", s.id, s.cfg.Relayer)
 		} else {
 			s.mu.Lock()

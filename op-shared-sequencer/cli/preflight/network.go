@@ -17,6 +17,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-node/rollup"
 	snflags "github.com/ethereum-optimism/optimism/op-supernode/flags"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/messages/backlog"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/upgrades"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
@@ -155,8 +156,8 @@ func (c *checker) relayer(ctx context.Context, s *config.SharedSequencer, chain 
 	switch err := at.Call(ctx, &balance, "eth_getBalance", key.Address(), "latest"); {
 	case err != nil:
 		c.unchecked("chain %s: whether the relayer %s has ether (%s): look at its balance yourself", chain, key.Address(), err)
-	case balance.ToInt().Sign() == 0:
-		c.warn("chain %s: the relayer %s has no ether: send it some, or this operator leads without relays and synchronous calls there", chain, key.Address())
+	case backlog.IsDust(balance.ToInt()):
+		c.warn("chain %s: the relayer %s has no ether to speak of: send it some, or this operator leads without relays and synchronous calls there", chain, key.Address())
 	}
 }
 

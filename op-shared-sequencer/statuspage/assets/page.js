@@ -113,7 +113,7 @@ function condition(st) {
   const a = st.agreement, newest = sorted().at(-1);
   const quiet = (now() - S.last) / 1000;
   // A node that hangs sends no new problems.
-  const fresh = quiet <= 10 + 3 * S.every;
+  const fresh = !S.last || quiet <= 10 + 3 * S.every;
   if (newest && fresh && !st.problems.length) return ["ok", "In lockstep", `${plural(chains().length, "chain")}, one order, every ${S.every} s.`];
   const stuck = S.last ? quiet > Math.max(3, 3 * S.every) : false;
   const off = operators().filter((o) => !o.online);
