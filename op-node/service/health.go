@@ -108,7 +108,7 @@ func nodeProblem(a *cometbft.Status, behind bool) string {
 // chainProblem goes by the head's age for the hindrances that usually pass within a slot.
 func chainProblem(c *chains.Status, now time.Time) string {
 	switch c.Reason.Cause {
-	case chains.NoDriver, chains.SwitchedOff, chains.NotMember, chains.Starting, chains.NoHead, chains.EngineFault, chains.Contradicted:
+	case chains.NoDriver, chains.SwitchedOff, chains.NotMember, chains.Starting, chains.NoHead, chains.EngineFault, chains.Contradicted, chains.Unfit:
 		return cmp.Or(c.Reason.String(), string(c.Reason.Cause))
 	}
 	if late := now.Sub(time.Unix(int64(c.Head.Time+c.BlockTime), 0)); late > readyLag {

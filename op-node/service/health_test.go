@@ -36,7 +36,7 @@ func TestReadiness(t *testing.T) {
 	c := chains.Status{BlockTime: 2, Head: eth.L2BlockRef{Time: 1000}, Reason: chains.Reason{Cause: chains.Deriving}}
 	require.Empty(t, chainProblem(&c, due.Add(readyLag)))
 	require.Equal(t, "its next block is 31s late", chainProblem(&c, due.Add(readyLag+time.Second)))
-	for _, c.Reason.Cause = range []chains.Cause{chains.NoDriver, chains.SwitchedOff, chains.NotMember, chains.Starting, chains.NoHead, chains.EngineFault, chains.Contradicted} {
+	for _, c.Reason.Cause = range []chains.Cause{chains.NoDriver, chains.SwitchedOff, chains.NotMember, chains.Starting, chains.NoHead, chains.EngineFault, chains.Contradicted, chains.Unfit} {
 		require.NotEmpty(t, chainProblem(&c, due), c.Reason.Cause)
 	}
 }
