@@ -38,11 +38,20 @@ func (s *scenario) awaitVerdict(healthy bool) (out string) {
 //
 // Stage: all
 func TestDryRelayerIsNotHealthy(t *testing.T) {
-	s := start(t, func(c *devnet.Config) { c.StatusPage, c.Ports.Metrics = true, freePort(t) })
+	watched := func(c *devnet.Config) { c.StatusPage, c.Ports.Metrics = true, freePort(t) }
+	t.Run("alone, on unpatched clients", func(t *testing.T) {
+		dryRelayer(start(t, watched, func(c *devnet.Config) { c.Engines = unpatched(t, c) }))
+	})
+	t.Run("four operators", func(t *testing.T) {
+		dryRelayer(start(t, func(c *devnet.Config) { c.Operators = 4 }, watched))
+	})
+}
+
+func dryRelayer(s *scenario) {
 	relayer, keeper := devnet.NewAccount(must.Get(s.Keys().Relayer())), s.user(1)
 	move := func(from, to devnet.Account, wei *big.Int) {
 		tx := s.signNext(from, devnet.Tx{Chain: chainB, To: to.Address, Value: wei, Tip: big.NewInt(2 * params.GWei), FeeCap: big.NewInt(2 * params.GWei)})
-		require.NoError(t, s.engine(chainB).SendTransaction(s.ctx, tx))
+		require.NoError(s.t, s.engine(chainB).SendTransaction(s.ctx, tx))
 		must.Get(devnet.AwaitSuccess(s.ctx, s.engine(chainB), tx))
 	}
 	s.awaitVerdict(true)
@@ -50,7 +59,7 @@ func TestDryRelayerIsNotHealthy(t *testing.T) {
 	const feesAndDust = 60_000 * params.GWei
 	move(relayer, keeper, new(big.Int).Sub(s.wei(chainB, relayer.Address), big.NewInt(feesAndDust)))
 	s.statusSays(s.Operator(0), "the relayer has too little ether on chain 902")
-	require.Contains(t, s.awaitVerdict(false), relayer.Address.Hex())
+	require.Contains(s.t, s.awaitVerdict(false), relayer.Address.Hex())
 
 	move(keeper, relayer, ether(1))
 	s.awaitVerdict(true)

@@ -3,6 +3,9 @@ package service
 import (
 	"io"
 	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"strings"
 	"testing"
 	"time"
@@ -62,7 +65,14 @@ func TestWhoHearsWhatIsWrong(t *testing.T) {
 	operator, err := client.Dial(t.Context(), s.SharedSequencerURL())
 	require.NoError(t, err)
 	defer operator.Close()
-	taker := overview.Taker{Sequencer: operator, Node: overview.NewRPC(s.NodeURL(), pace.Hung()), Now: time.Now}
+	// Without L1 the chains' routes would hold each call for a minute.
+	rollup, err := url.Parse(s.NodeURL())
+	require.NoError(t, err)
+	routes := http.NewServeMux()
+	routes.Handle("/sharedseq", httputil.NewSingleHostReverseProxy(rollup))
+	node := httptest.NewServer(routes)
+	defer node.Close()
+	taker := overview.Taker{Sequencer: operator, Node: overview.NewRPC(node.URL, pace.Hung()), Now: time.Now}
 	o, err := taker.Take(t.Context())
 	require.NoError(t, err)
 	require.Contains(t, o.Line(), secret, "the operator needs no token")
