@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/gateway"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/sequencing/health"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/listen"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/redact"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -54,6 +55,11 @@ func (e *env) gatewayProblem(chain sequence.ChainID) string {
 
 func (e *env) watchCertificate(ctx context.Context, ports listen.Ports) {
 	for e.clock.SleepCtx(ctx, reachPoll) == nil {
-		e.troubles.Report(trouble.Certificate, "tls", ports.CertificateProblem())
+		what, over := "tls", health.ExpiredCertificate
+		if ports.CertificateExpired(e.clock.Now()) {
+			what, over = over, what
+		}
+		e.troubles.Report(trouble.Certificate, what, ports.CertificateProblem())
+		e.troubles.Report(trouble.Certificate, over, "")
 	}
 }

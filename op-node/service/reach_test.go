@@ -89,13 +89,17 @@ func TestStopWaitsForBalancers(t *testing.T) {
 }
 
 func TestStatusWarnsOfTheCertificate(t *testing.T) {
-	cfg, engines := realConfig(t)
-	cert, key, err := listen.SelfSigned([]string{"localhost"}, time.Now().AddDate(-10, 0, 3))
-	require.NoError(t, err)
-	file := filepath.Join(t.TempDir(), "tls.pem")
-	require.NoError(t, os.WriteFile(file, append(cert, key...), 0o600))
-	cfg.Access.CertFile, cfg.Access.KeyFile = file, file
-	s := running(t, cfg, Options{Engines: engines})
-	defer s.Stop(t.Context())
-	wait.Until(t, func() bool { return reports(t, s, trouble.Certificate) })
+	for daysLeft, isProblem := range map[int]bool{3: false, -3: true} {
+		cfg, engines := realConfig(t)
+		cert, key, err := listen.SelfSigned([]string{"localhost"}, time.Now().AddDate(-10, 0, daysLeft))
+		require.NoError(t, err)
+		file := filepath.Join(t.TempDir(), "tls.pem")
+		require.NoError(t, os.WriteFile(file, append(cert, key...), 0o600))
+		cfg.Access.CertFile, cfg.Access.KeyFile = file, file
+		s := running(t, cfg, Options{Engines: engines})
+		wait.Until(t, func() bool { return reports(t, s, trouble.Certificate) })
+		problems := strings.Join(s.sequencer.(*shared).api.status.pageProblems(), "\n")
+		require.Equal(t, isProblem, strings.Contains(problems, "TLS certificate"), problems)
+		stop(t, s)
+	}
 }

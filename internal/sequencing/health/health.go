@@ -115,12 +115,17 @@ func (j *judge) faultProofs() {
 	}
 }
 
-// OnlyWarns says whether a kind of trouble leaves the node healthy. Rolling upgrades must not wait for a certificate's renewal.
-func OnlyWarns(kind string) bool { return kind == string(trouble.Certificate) }
+// ExpiredCertificate is the What of a certificate's trouble once it is too late for a warning.
+const ExpiredCertificate = "expired"
+
+// OnlyWarns says whether a trouble leaves the node healthy. Rolling upgrades must not wait for the renewal of a valid certificate.
+func OnlyWarns(kind, what string) bool {
+	return kind == string(trouble.Certificate) && what != ExpiredCertificate
+}
 
 func (j *judge) troubles() {
 	for _, t := range j.Status.Troubles {
-		if !OnlyWarns(t.Kind) {
+		if !OnlyWarns(t.Kind, t.What) {
 			known := trouble.Trouble{Kind: trouble.Kind(t.Kind), What: t.What, Reason: t.Reason, Since: time.Unix(int64(t.Since), 0)}
 			j.problem(t.Kind+t.What, "%s", known.Text())
 		}

@@ -39,6 +39,11 @@ func (p Ports) CertificateProblem() string {
 	return *p.renewal.problem.Load()
 }
 
+// CertificateExpired says that callers from other machines refuse the certificate by now.
+func (p Ports) CertificateExpired(now time.Time) bool {
+	return p.renewal != nil && now.After(p.renewal.pair.Load().Leaf.NotAfter)
+}
+
 // Close stops watching the certificate. Call it once.
 func (p Ports) Close() {
 	if p.renewal != nil {

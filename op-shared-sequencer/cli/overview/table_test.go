@@ -96,7 +96,10 @@ var (
 
 // degrading and noting have each check of status, by a part of its line, with a change that makes it fail.
 var degrading = map[string]func(*node){
-	"cannot write to its disk":              func(n *node) { n.status.Troubles = []client.Trouble{{Kind: "disk"}} },
+	"cannot write to its disk": func(n *node) { n.status.Troubles = []client.Trouble{{Kind: "disk"}} },
+	"it has expired": func(n *node) {
+		n.status.Troubles = []client.Trouble{{Kind: "certificate", What: "expired", Reason: "it has expired"}}
+	},
 	"the failsafe is on":                    func(n *node) { n.status.Failsafe = true },
 	"1 proofs of double-signing":            func(n *node) { n.evidence.Votes = slices.Grow(n.evidence.Votes, 1)[:1] },
 	"no chain is sequenced":                 func(n *node) { n.status.Chains = nil },

@@ -59,7 +59,7 @@ func (o *Overview) writeHealth(b *strings.Builder, s Style) {
 		fmt.Fprintln(b, "  "+styled(s.Bad, p.Text))
 	}
 	for _, t := range o.Troubles {
-		if health.OnlyWarns(t.Kind) {
+		if health.OnlyWarns(t.Kind, t.What) {
 			fmt.Fprintln(b, styled(s.Bad, "warning  "+t.Reason))
 		}
 	}
