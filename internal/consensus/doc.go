@@ -3,6 +3,7 @@
 //   - agreed: the core: agreed state, its rules and encodings, audits. No I/O.
 //   - participant: what a node does at each height, whatever carries the votes.
 //   - gossip: the table of message kinds, their limits, peers and presence.
+//   - mempool: which peers of an operator's execution clients get their transactions.
 //   - forecast: the stream of a subblock that its leader is still building. No I/O.
 //   - tape: an engine's session that has run a forecast, and repeats its answers for the proposal.
 //   - signing: keys, their records, certificates and evidence.

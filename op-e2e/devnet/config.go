@@ -50,7 +50,7 @@ func (m EngineMode) program() clientProgram {
 	if m == Reth {
 		return opReth{}
 	}
-	return opGeth{}
+	return opGeth{unpatched: m == Stock}
 }
 
 // Config says what a devnet is made of. Start with DefaultConfig.

@@ -26,7 +26,7 @@ import (
 const gethDir = "geth"
 
 // opGeth is the clientProgram of op-geth, patched or not.
-type opGeth struct{}
+type opGeth struct{ unpatched bool }
 
 func (opGeth) name() string           { return "op-geth" }
 func (opGeth) dataDir(g *Geth) string { return filepath.Join(g.cfg.Dir, gethDir) }
@@ -89,6 +89,9 @@ func (o opGeth) args(g *Geth, port, authPort int) ([]string, error) {
 		scheme, gcMode = "", "archive" // the database's own scheme
 	}
 	modules := strings.Join(embedded.PublicModules(), ",")
+	if o.unpatched && g.cfg.P2P != nil { // op-node names the operators' clients by it
+		modules += ",admin"
+	}
 	args := append(geth.Flags(),
 		"--datadir", o.dataDir(g), "--networkid", strconv.FormatUint(g.cfg.Chain, 10),
 		"--state.scheme", scheme, "--gcmode", gcMode,

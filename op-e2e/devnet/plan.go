@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"maps"
 	"net"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -110,16 +111,18 @@ type tuning struct {
 	RelaySlotGas   uint64         `json:"relaySlotGas"`
 	RelaySenderGas uint64         `json:"relaySenderGas"`
 	RelayBudget    float64        `json:"relayBudget,omitempty"`
+	RPCTrusted     []netip.Prefix `json:"rpcTrusted,omitempty"`
 }
 
 func tuningOf(s *config.SharedSequencer) tuning {
-	return tuning{s.ChainGrace, s.FillLead, s.SealLead, s.Subblocks, s.Bundles, s.Agreement.TimeoutPropose, s.Agreement.TimeoutVote, s.RPCRate, s.Relays.SlotGas, s.Relays.SenderGas, s.RelayBudget}
+	return tuning{s.ChainGrace, s.FillLead, s.SealLead, s.Subblocks, s.Bundles, s.Agreement.TimeoutPropose, s.Agreement.TimeoutVote, s.RPCRate, s.Relays.SlotGas, s.Relays.SenderGas, s.RelayBudget, s.RPCTrusted}
 }
 
 func (t *tuning) apply(s *config.SharedSequencer) {
 	s.ChainGrace, s.FillLead, s.SealLead, s.Subblocks, s.Bundles = t.ChainGrace, t.FillLead, t.SealLead, t.Subblocks, t.Bundles
 	s.Agreement.TimeoutPropose, s.Agreement.TimeoutVote = t.TimeoutPropose, t.TimeoutVote
 	s.RPCRate, s.Relays.SlotGas, s.Relays.SenderGas, s.RelayBudget = t.RPCRate, t.RelaySlotGas, t.RelaySenderGas, t.RelayBudget
+	s.RPCTrusted = t.RPCTrusted
 }
 
 // plans lays out all operators, then those that join, then followers: directories, ports, keys, who knows whom.
@@ -142,6 +145,9 @@ func (d *Devnet) plans() ([]*operatorPlan, error) {
 			Index: i, Root: d.dir, Dir: d.operatorDir(i), L1: d.l1.HTTP(), Beacon: d.l1.Beacon(), Chains: d.chains,
 			Mode: mode, Geth: d.cfg.binary(mode), Small: n > 1, ConfDepth: d.cfg.ConfDepth, L1Poll: d.cfg.L1Poll, P2P: d.cfg.P2P, Filter: d.cfg.IngressFilter, Archive: d.cfg.Archive,
 			Tuning: tuningOf(&ss), LogLevel: cmp.Or(d.cfg.LogLevel, "info"),
+		}
+		if mode.unpatched() { // or developers would get no traces
+			p.Tuning.RPCTrusted = append(slices.Clone(ss.RPCTrusted), netip.MustParsePrefix("127.0.0.0/8"))
 		}
 		if d.cfg.L1Dial != nil {
 			p.L1 = "http://" + d.cfg.L1Dial(i, strings.TrimPrefix(p.L1, "http://"))
@@ -260,6 +266,9 @@ func (d *Devnet) connect(plans []*operatorPlan, ports *ports, params protocol.Pa
 			}
 			p.Peers = append(p.Peers, ids[j]+"@"+addr)
 			if p.Follower { // it stays out of the mempools' network
+				continue
+			}
+			if j >= d.cfg.operators() { // as with a registry, no settings name the clients of an operator that joins
 				continue
 			}
 			for _, id := range d.chains {

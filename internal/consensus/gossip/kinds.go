@@ -31,6 +31,7 @@ const (
 	Quotes
 	Forecast
 	Sketch
+	Clients
 
 	lastUnframed = Envelope
 )

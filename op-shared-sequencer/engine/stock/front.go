@@ -44,6 +44,11 @@ func (f *front) UninstallFilter(ctx context.Context, id string) (bool, error) {
 	return engine.RPCFront(f.e.public.CallContext).UninstallFilter(ctx, id)
 }
 
+// Call calls the client's public RPC.
+func (f *front) Call(ctx context.Context, result any, method string, args ...any) error {
+	return f.e.public.CallContext(ctx, result, method, args...)
+}
+
 // Offer lists no pooled transactions, as the mirror lacks those behind a gap.
 func (f *front) Offer(ctx context.Context, t engine.Trial, submit bool) (engine.Offered, error) {
 	tried, err := f.try(engine.Passive(ctx), miner.Trial(t))

@@ -64,6 +64,8 @@ type Config struct {
 	OnEnvelope func(data []byte) error
 	// Quoter has what an operator tells followers about its prices for wallets, and takes that at other nodes. Optional.
 	Quoter gossip.Quoter
+	// Mempools has this node's execution clients, and takes those of its peers. Optional.
+	Mempools gossip.Mempools
 	// OnThrottle receives what a follower sends with SendThrottle. It must not block. An error ends the connection. Optional.
 	OnThrottle func(node string, data []byte) error
 	// Lane is the machine's. Optional for a set without encrypted bundles.

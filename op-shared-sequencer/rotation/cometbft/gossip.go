@@ -10,6 +10,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/agreed"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/forecast"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/gossip"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/mempool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 )
@@ -46,7 +47,7 @@ func (a *app) rows() []gossip.Row {
 		a.presence.Row(a.keys.Greeting, func() *operators.Set { return a.current().Set }, a.witness.Greeted),
 		gossip.DirectRow(a.direct),
 		a.presence.HeartbeatRow(self, a.peers),
-	}, a.gossip.ThrottleRows(a.peers, cfg.OnThrottle), a.presence.QuotesRows(self, cfg.Quoter), a.governance.Rows(), []gossip.Row{
+	}, a.gossip.ThrottleRows(a.peers, cfg.OnThrottle), a.presence.QuotesRows(self, cfg.Quoter), a.presence.ClientsRows(self, a.peers, cfg.Mempools), a.governance.Rows(), []gossip.Row{
 		a.certificates.Row(cfg.Gossip.Bytes),
 		a.witness.Row(),
 		a.forecasts.Row(),
@@ -173,6 +174,17 @@ func (r *Rotation) AddPeer(peer string) error { return r.app.peers.Add(peer) }
 // SetPeers replaces Config.Peers while the node runs. Nodes that are no longer named are disconnected, unless
 // the node is Public. Connections to the others stay. After an error nothing has changed.
 func (r *Rotation) SetPeers(peers []string) error { return r.app.peers.Set(peers) }
+
+// Circle says who may have this node's mempools. It is not known while the node catches up: the set may have changed since.
+func (r *Rotation) Circle() (_ mempool.Circle, known bool) {
+	c := mempool.Circle{Peers: r.app.peers.Neighbours()}
+	for _, o := range r.app.current().Set.Operators() {
+		if o.Address != r.app.keys.Operator {
+			c.Operators = append(c.Operators, o.Address)
+		}
+	}
+	return c, r.app.phase() == voting
+}
 
 // Lag returns by how many heights the set is ahead of this node, as far as its peers tell.
 func (r *Rotation) Lag() uint64 {
