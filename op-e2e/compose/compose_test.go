@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -116,8 +117,31 @@ func TestComposeReth(t *testing.T) {
 	require.Subset(t, client.Command, []string{"node", "--chain=/config/genesis/l2-genesis-902.json", "--ws.port=8545", "--port=30303", "--rollup.interop-http=http://op1-node:8570"})
 	require.Regexp(t, ` --trusted-peers=enode://\w{128}@`+engineService(2, 902)+`:30303 `, strings.Join(client.Command, " "))
 	require.Contains(t, slices.Collect(maps.Values(node.Environment)), "901=ws://op1-geth-901:8545,902=ws://op1-geth-902:8545")
-	require.Equal(t, "http://op1-node:8545/sequencer/902,http://op2-node:8545/sequencer/902",
-		p.Services[batcherService(902)].Environment["OP_BATCHER_THROTTLE_ADDITIONAL_ENDPOINTS"])
+	require.Contains(t, client.Command, "--tx-propagation-policy=trusted")
+	require.NotContains(t, strings.Join(client.Command, " "), "admin", "its RPC is published")
+}
+
+func TestOnlyAChainsBatcherThrottlesIt(t *testing.T) {
+	l := testLayout(2, 2)
+	l.Owned = nil
+	p := composed(t, l, t.TempDir())
+	addresses := p.Networks[netBatch].IPAM.Config[0]
+	var allowed []string
+	for _, id := range l.ChainIDs {
+		batcher := p.Services[batcherService(id)]
+		require.Equal(t, fmt.Sprintf("http://op1-batch:8574/%d,http://op2-batch:8574/%[1]d", id), batcher.Environment["OP_BATCHER_L2_ETH_RPC"])
+		address := netip.MustParseAddr(batcher.Networks[netBatch].Address)
+		require.True(t, netip.MustParsePrefix(addresses.Subnet).Contains(address))
+		require.False(t, netip.MustParsePrefix(addresses.Dynamic).Contains(address), "another container could get it")
+		allowed = append(allowed, fmt.Sprint(id, "=", address))
+		require.NotContains(t, p.Services[engineService(1, id)].Environment["GETH_HTTP_API"], "miner")
+	}
+	node := p.Services[nodeService(2)]
+	require.Equal(t, []string{"op2-batch"}, node.Networks[netBatch].Aliases)
+	require.Equal(t, strings.Join(allowed, ","), node.Environment["OP_NODE_SHARED_SEQUENCER_BATCHER_ALLOW"])
+
+	next := Config{PortBase: l.PortBase + portSpan}
+	require.NotEqual(t, l.batchAddress(0), next.batchAddress(0), "two devnets of one machine")
 }
 
 // Only followers have the keys of chains, and only they serve what posts to L1.
@@ -132,9 +156,10 @@ func TestComposeFollowers(t *testing.T) {
 	require.Equal(t, 2, strings.Count(readFile(t, dir, "operators/1/peers"), cometbft.FollowerPrefix))
 	require.Equal(t, "0", p.Services["follower2-geth-902"].Environment["GETH_MAXPEERS"])
 	require.Subset(t, p.Services[batcherService(902)].Environment, map[string]string{
-		"OP_BATCHER_ROLLUP_RPC":                    "http://follower1-node:8545/902,http://follower2-node:8545/902",
-		"OP_BATCHER_THROTTLE_ADDITIONAL_ENDPOINTS": "http://follower1-node:8545/sequencer/902,http://follower2-node:8545/sequencer/902",
+		"OP_BATCHER_ROLLUP_RPC": "http://follower1-batch:8574/902,http://follower2-batch:8574/902",
+		"OP_BATCHER_L2_ETH_RPC": "http://follower1-batch:8574/902,http://follower2-batch:8574/902",
 	})
+	require.NotContains(t, p.Services[nodeService(1)].Networks, netBatch)
 	require.Less(t, slices.Max(slices.Collect(maps.Keys(l.published()))), l.PortBase+portSpan)
 }
 

@@ -23,7 +23,25 @@ const (
 	netL1  = "l1"  // L1, and all that reads it or posts to it
 	netRPC = "rpc" // public RPC of op-nodes and op-geths, metrics; what users and batchers see
 	netP2P = "p2p" // between operators: agreement, and op-geth's network
+	// netBatch is between the batchers and the nodes that they read. The batchers have fixed addresses there, by which a node
+	// knows who may throttle a chain.
+	netBatch = "batch"
 )
+
+// batchAddress is one of netBatch. Devnets of one machine differ in their ports, and so in their parts of 198.18.0.0/15,
+// which is reserved for tests.
+func (c *Config) batchAddress(host int) string {
+	part := c.PortBase / 128
+	return fmt.Sprintf("198.%d.%d.%d", 18+part/256, part%256, host)
+}
+
+// batcherAddress leaves the first address to docker's gateway.
+func (l *layout) batcherAddress(chain uint64) string {
+	return l.batchAddress(2 + slices.Index(l.ChainIDs, chain))
+}
+
+// batcherAlias is an op-node on netBatch, so that a batcher calls it from its address there.
+func batcherAlias(number int) string { return prefix(number) + "-batch" }
 
 func netEngine(number int) string { return prefix(number) + "-engine" }
 
@@ -93,10 +111,22 @@ const (
 
 type netSpec struct {
 	Internal bool `yaml:"internal,omitempty"` // no way out of this machine, and no published ports
+	IPAM     ipam `yaml:"ipam,omitempty"`
+}
+
+type ipam struct {
+	Config []subnet `yaml:"config,omitempty"`
+}
+
+type subnet struct {
+	Subnet  string `yaml:"subnet"`
+	Gateway string `yaml:"gateway"`
+	Dynamic string `yaml:"ip_range"` // for the containers without an address
 }
 
 type attachment struct {
 	Aliases []string `yaml:"aliases,omitempty"`
+	Address string   `yaml:"ipv4_address,omitempty"`
 }
 
 type service struct {
@@ -177,6 +207,7 @@ func image(name string) string { return "op-shared-sequencer/" + name + ":${TAG}
 func (l *layout) compose(dir string, g *genesis.Output, n *network.Network) ([]byte, error) {
 	f := &file{Services: map[string]service{}, Volumes: map[string]*struct{}{}, Networks: map[string]netSpec{
 		netL1: {}, netRPC: {}, netP2P: {Internal: true},
+		netBatch: {Internal: true, IPAM: ipam{[]subnet{{l.batchAddress(0) + "/24", l.batchAddress(1), l.batchAddress(128) + "/25"}}}},
 	}}
 	f.add(l1Service, service{
 		Image:   image("devnet"),
@@ -227,11 +258,15 @@ func (l *layout) addOperator(f *file, h *network.Home, number int) {
 			Volumes: []string{"./" + keysOf(number) + "/" + consensusDir + ":/keys:ro", volume},
 		})
 	}
+	networks := map[string]attachment{netL1: {}, netRPC: {}, netP2P: {}, netEngine(number): {}}
+	if slices.ContainsFunc(l.sources(), func(m operator) bool { return m.Number == number }) {
+		networks[netBatch] = attachment{Aliases: []string{batcherAlias(number)}}
+	}
 	f.add(nodeService(number), service{
 		Image:       image("op-node"),
 		Environment: h.Node.Env,
 		DependsOn:   depends,
-		Networks:    map[string]attachment{netL1: {}, netRPC: {}, netP2P: {}, netEngine(number): {}},
+		Networks:    networks,
 		Ports:       []string{local(l.nodePort(number), rpcPort), local(l.sequencerPort(number), sequencerRPC), local(l.metricsPort(number), metricsPort)},
 		Volumes:     volumes,
 		StopGrace:   "20s",
@@ -258,7 +293,6 @@ func (l *layout) addEngine(f *file, c *network.Command, number int, chain uint64
 // are given all sources, and go on with another one when theirs does not answer.
 func (l *layout) addPosters(f *file, g *genesis.Output, n *network.Network) error {
 	depends := dependsSpec{l1Service: {healthy}, nodeService(l.sources()[0].Number): {healthy}}
-	networks := map[string]attachment{netL1: {}, netRPC: {}}
 	txmgr := []string{
 		"--num-confirmations=1", fmt.Sprint("--resubmission-timeout=", 6*l.slot()), fmt.Sprint("--poll-interval=", l.slot()),
 		fmt.Sprint("--txmgr.receipt-query-interval=", l.slot()), fmt.Sprint("--active-sequencer-check-duration=", 5*l.slot()),
@@ -285,7 +319,7 @@ func (l *layout) addPosters(f *file, g *genesis.Output, n *network.Network) erro
 				"--max-blocks-per-span-batch=10", "--max-pending-tx=7",
 			}, txmgr),
 			Environment: c.Env,
-			DependsOn:   depends, Networks: networks,
+			DependsOn:   depends, Networks: map[string]attachment{netL1: {}, netRPC: {}, netBatch: {Address: l.batcherAddress(id)}},
 		})
 	}
 	for _, set := range g.Sets(l.ChainIDs...) {
@@ -302,7 +336,7 @@ func (l *layout) addPosters(f *file, g *genesis.Output, n *network.Network) erro
 				"--allow-non-finalized", fmt.Sprint("--proposal-interval=", 12*l.slot()),
 			}, txmgr...),
 			Environment: map[string]string{"OP_PROPOSER_PRIVATE_KEY": hexKey(must.Get(keys.Proposer(set[0])))},
-			DependsOn:   depends, Networks: networks,
+			DependsOn:   depends, Networks: map[string]attachment{netL1: {}, netRPC: {}},
 		})
 	}
 	return nil

@@ -11,7 +11,6 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/network"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/embedded"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 )
 
@@ -28,6 +27,10 @@ func (l *layout) makeNetwork(ctx context.Context, dir string) (*network.Network,
 	if l.Reth != "" {
 		m.Client = devnet.Reth
 	}
+	var batchers []string
+	for _, id := range l.ChainIDs {
+		batchers = append(batchers, fmt.Sprint(id, "=", l.batcherAddress(id)))
+	}
 	for _, o := range l.nodes() {
 		if err := adoptKeys(dir, o.Number); err != nil {
 			return nil, fmt.Errorf("keys of %s: %w", title(o.Number), err)
@@ -35,7 +38,8 @@ func (l *layout) makeNetwork(ctx context.Context, dir string) (*network.Network,
 		m.Nodes = append(m.Nodes, network.Node{
 			Name: fmt.Sprint("operator-", o.Number), Key: o.Number - 1, Power: o.Power, Follower: isFollower(o.Number),
 			Dir: filepath.Join(dir, homeOf(o.Number)), State: filepath.Join(dir, stateOf(o.Number)), L1: l1URL, Beacon: beaconURL,
-			Listen: []string{fmt.Sprint("node-rpc=0.0.0.0:", rpcPort), "rpc=0.0.0.0", "metrics=0.0.0.0", "geth-http=0.0.0.0", "geth-auth=0.0.0.0"},
+			Listen:   []string{fmt.Sprint("node-rpc=0.0.0.0:", rpcPort), "rpc=0.0.0.0", "metrics=0.0.0.0", "batcher=0.0.0.0", "geth-http=0.0.0.0", "geth-auth=0.0.0.0"},
+			Batchers: batchers,
 		})
 	}
 	n, err := network.Make(ctx, m)
@@ -78,6 +82,8 @@ func (l *layout) route(_ int, to network.Listener, _ string) string {
 		return fmt.Sprint(engineAlias(number, to.Chain), ":", authPort)
 	case network.SequencerRPC:
 		return fmt.Sprint(nodeService(number), ":", sequencerRPC)
+	case network.Batcher:
+		return fmt.Sprint(batcherAlias(number), ":", flags.BatcherPort.Value)
 	case network.Consensus:
 		return fmt.Sprint(nodeService(number), ":", consensusPort)
 	}
@@ -102,7 +108,8 @@ func (l *layout) containNode(h *network.Home, number int) {
 
 // containClient is containNode for an execution client.
 func (l *layout) containClient(h *network.Home, number int, chain uint64) {
-	c, modules := h.Clients[chain], strings.Join(embedded.PublicModules(), ",") // with debug
+	c := h.Clients[chain]
+	modules := c.Get("http.api") + ",debug"
 	c.Replace(h.Config, "/config")
 	c.Set("datadir", "/data").Set("http.port", rpcPort).Set("ws.port", rpcPort).Set("authrpc.port", authPort).Set("http.api", modules).Set("ws.api", modules)
 	sharesPool := !l.alone() && !isFollower(number)

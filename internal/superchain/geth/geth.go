@@ -12,8 +12,9 @@ func Settings() []Setting {
 		{"ipcdisable", "true"},
 		{"nodiscover", "true"},
 		{"nat", "none"},
-		{"txpool.nolocals", "true"},       // or all that comes by RPC would be exempt from the pool's limits
-		{"txpool.journalremotes", "true"}, // or a restart would then empty the pool
+		{"rollup.txpool.trusted-peers-only", "true"}, // or whoever knows its enode would read the pool
+		{"txpool.nolocals", "true"},                  // or all that comes by RPC would be exempt from the pool's limits
+		{"txpool.journalremotes", "true"},            // or a restart would then empty the pool
 	}
 }
 

@@ -24,6 +24,12 @@ type Node struct {
 	Proofs  bool     // it serves old proofs, and what else kona-host needs
 }
 
+const (
+	// privatePool keeps transactions from all but the trusted peers. Others still get blocks.
+	privatePool = "--tx-propagation-policy=trusted"
+	adminModule = "admin,"
+)
+
 // maxProofWindow is the most blocks that op-reth proves: 28 days at one in two seconds.
 const maxProofWindow = 1_209_600
 
@@ -40,6 +46,10 @@ func (n Node) Flags() []string {
 	modules := strings.Join(n.Modules, ",")
 	if n.Proofs && !slices.Contains(n.Modules, "debug") {
 		modules += ",debug"
+	}
+	// op-node names the operators' clients by that API. It can also empty the pool, so other machines do not get it.
+	if n.Network != nil && !n.Network.BlocksOnly && n.Public.Addr().IsLoopback() {
+		modules = adminModule + modules
 	}
 	flags := []string{"--chain=" + n.Chain, "--datadir=" + n.DataDir, "--ipcdisable"}
 	for _, server := range []string{"--http", "--ws"} {
@@ -72,6 +82,8 @@ func (n *Network) flags() []string {
 	flags := append(listen("--", n.Listen), "--p2p-secret-key="+n.KeyFile)
 	if n.BlocksOnly {
 		flags = append(flags, "--rollup.disable-tx-pool-gossip")
+	} else {
+		flags = append(flags, privatePool)
 	}
 	if len(n.Peers) == 0 {
 		return flags

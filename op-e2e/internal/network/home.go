@@ -96,6 +96,7 @@ func (n *Network) read(h *Home) (err error) {
 	}
 	note(NodeRPC, 0, h.Node, "rpc", 0)
 	note(SequencerRPC, 0, h.Node, "shared-sequencer.rpc", flags.RPCPort.Value)
+	note(Batcher, 0, h.Node, "shared-sequencer.batcher", flags.BatcherPort.Value)
 	note(Metrics, 0, h.Node, "metrics", 7300)
 	for _, chain := range m.Chains {
 		c, err := m.client(h, chain)
@@ -184,7 +185,7 @@ func (n *Network) Batcher(chain uint64) (*Command, error) {
 		if n.manifest.Client == devnet.Stock { // op-node builds its blocks
 			c.Set("throttle.additional-endpoints", fmt.Sprintf("%s/sequencer/%d", h.URL(NodeRPC, 0), chain))
 		}
-		n.reroute(c, Outside, h, Listener{h.index, NodeRPC, 0}, Listener{h.index, Public, chain})
+		n.reroute(c, Outside, h, Listener{h.index, NodeRPC, 0}, Listener{h.index, Batcher, 0}, Listener{h.index, Public, chain})
 		if all == nil {
 			all = c
 			continue

@@ -49,6 +49,7 @@ type Node struct {
 	Dir, State string   // as init's --dir and --state-dir
 	L1, Beacon string   // URLs
 	Listen     []string // as init's --listen, see Loopback
+	Batchers   []string // as init's --batcher-allow
 }
 
 // Outside is the caller of Route for batchers.
@@ -68,6 +69,7 @@ const (
 	NodeRPC      Port = "node-rpc"
 	SequencerRPC Port = "rpc"
 	Metrics      Port = "metrics"
+	Batcher      Port = "batcher"
 	Consensus    Port = "consensus"
 	Gossip       Port = "gossip"
 	Public       Port = "geth-http"
@@ -126,7 +128,7 @@ func (n *Network) setUp(ctx context.Context, h *Home, given, setFile string) (er
 	m := &n.manifest
 	p := setup.Plan{
 		Layout: h.Layout, L1: h.node.L1, Beacon: h.node.Beacon, L1BlockTime: m.L1BlockTime, Listen: h.node.Listen,
-		Force: true, Gateway: m.Gateway, Encrypted: m.Params.Encrypted, KeepProofs: m.KeepProofs,
+		Force: true, Gateway: m.Gateway, Encrypted: m.Params.Encrypted, KeepProofs: m.KeepProofs, BatcherAllow: h.node.Batchers,
 	}
 	for _, id := range m.Chains {
 		p.Chains = append(p.Chains, setup.Chain{ID: id})

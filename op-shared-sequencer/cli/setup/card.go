@@ -166,7 +166,9 @@ func (r *run) addPeers() error {
 func (r *run) explainPools() {
 	for _, c := range r.Chains {
 		if enodes := r.enodes(c); c.Engine != "" && len(enodes) > 0 {
-			r.note("chain %d: make these static and trusted peers of your client, and turn its gossip of transactions on: %s", c.ID, strings.Join(enodes, ","))
+			r.note("chain %d: make these static and trusted peers of your client: %s", c.ID, strings.Join(enodes, ","))
+			r.note("chain %d: turn its gossip of transactions on for trusted peers only (op-reth --tx-propagation-policy=trusted, op-geth --rollup.txpool.trusted-peers-only), "+
+				"and give an unpatched client's private RPC the admin API", c.ID)
 		}
 		for _, p := range r.neighbours() {
 			if p.Enodes[c.ID] == "" {

@@ -15,8 +15,17 @@ import (
 
 func gethVariable(flag string) string { return opservice.FlagNameToEnvVarName(flag, "GETH") }
 
-// publicModules are the namespaces that op-node, op-batcher and users need of a client.
-const publicModules = "eth,net,web3,txpool,miner"
+// publicModules are the namespaces that op-node, op-batcher and users need of a client. With miner, callers can empty the blocks
+// that it builds, so a leader's op-geth offers that to no other machine.
+func (r *run) publicModules() string {
+	switch open := r.at[gethHTTP].open(); {
+	case open && r.Reth == "" && r.leads():
+		return "eth,net,web3,txpool"
+	case !open && r.Reth != "": // by a trace, op-node learns in one request which state a transaction reads
+		return "eth,net,web3,txpool,miner,debug"
+	}
+	return "eth,net,web3,txpool,miner"
+}
 
 // addEngines adds the settings of each client.
 func (r *run) addEngines() error {
@@ -40,6 +49,11 @@ func (r *run) addEngines() error {
 
 // addGeth keeps a WebSocket listener to which the operator has given an address of its own.
 func (r *run) addGeth(i int, c Chain) error {
+	if r.leads() {
+		if err := r.checkClientPort(); err != nil {
+			return err
+		}
+	}
 	name, s := c.name(gethFile), append(r.gethSettings(i, c), r.gethForks(c)...)
 	trial := *r
 	trial.files, trial.notes = files{}, nil
@@ -107,7 +121,7 @@ func (r *run) gethSettings(i int, c Chain) (s settings) {
 	if r.at[gethAuth].open() {
 		s.set("authrpc.vhosts", "*")
 	}
-	s.set("http.api", publicModules)
+	s.set("http.api", r.publicModules())
 	s.listen(r.at[gethAuth].of(i), listener{}, "authrpc.addr", "authrpc.port")
 	s.set("authrpc.jwtsecret", r.config(jwtFile))
 	s.set("rollup.interoprpc", installed.Sequencer.URL(r.files[nodeFile].env))

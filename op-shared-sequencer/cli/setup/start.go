@@ -12,6 +12,7 @@ import (
 
 	snflags "github.com/ethereum-optimism/optimism/op-supernode/flags"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/reth"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/envfile"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/supervise"
@@ -42,8 +43,12 @@ func (l Layout) Start(ctx context.Context, out io.Writer) error {
 		}
 		unpatched := strings.Contains(","+node[flags.EnginesPublic.EnvVars[0]], c.name(",%d="))
 		if script := l.config(c.name(rethFile)); unpatched && exists(script) {
+			command, err := reth.Command(script)
+			if err != nil {
+				return err
+			}
 			log := filepath.Join(filepath.Dir(nodeDir), c.name("reth-%d.log"))
-			programs = append(programs, supervise.Program{Name: "op-reth", Script: script, Log: log})
+			programs = append(programs, supervise.Program{Name: "op-reth", Command: command, Log: log})
 			continue
 		}
 		if !exists(l.config(c.name(gethFile))) {

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -16,10 +17,10 @@ import (
 // stopTime is how long a program has between SIGTERM and SIGKILL. op-geth writes its newest states then.
 const stopTime = 3 * time.Minute
 
-// Program is configured by its environment, or by a script.
+// Program is configured by its environment, or by a command.
 type Program struct {
 	Name    string            // beside this executable, whose version it then has, or in PATH
-	Script  string            // shell script that replaces itself by the program; empty: Name is run
+	Command []string          // replaces itself by the program; empty: Name is run
 	Env     map[string]string // added to that of this process
 	Prepare []string          // arguments of a run that has to succeed first
 	Log     string            // file to which its output is appended
@@ -76,8 +77,8 @@ func (p Program) start(ctx context.Context, args ...string) (*exec.Cmd, error) {
 	}
 	defer log.Close()
 	cmd := exec.CommandContext(ctx, p.path(), args...)
-	if p.Script != "" {
-		cmd = exec.CommandContext(ctx, "/bin/sh", append([]string{p.Script}, args...)...)
+	if len(p.Command) > 0 {
+		cmd = exec.CommandContext(ctx, p.Command[0], slices.Concat(p.Command[1:], args)...)
 	}
 	cmd.Env = os.Environ()
 	for name, value := range p.Env {
