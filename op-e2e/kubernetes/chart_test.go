@@ -50,6 +50,7 @@ type object struct {
 	Kind     string
 	Metadata struct{ Name string }
 	Data     map[string]string
+	Secrets  map[string]string `yaml:"stringData"`
 	Spec     struct {
 		Template struct{ Spec podSpec }
 		Ingress  []struct{ Ports []struct{ Port int } }
@@ -133,15 +134,41 @@ func TestChainWithItsOwnDependencySet(t *testing.T) {
 }
 
 // Stage: all
-func TestDAServerHasTheSettingsOfInit(t *testing.T) {
-	objects, err := render(t, "a", example(), "--set", "chains[0].daServer=http://da:3100/")
-	require.NoError(t, err)
-	for _, s := range daserver.ForNode("http://da:3100") {
-		variable := opservice.FlagNameToEnvVarName(s.Flag, "OP_SUPERNODE_VN_11155420")
-		require.Contains(t, objects["ConfigMap"].Data["op-node.env"], fmt.Sprintf("%s=%q", variable, s.Value))
+func TestDAServerIsInASecret(t *testing.T) {
+	const server, key = "http://user:hunter2@da:3100", "da-server-11155420"
+	for value, secret := range map[string]string{server + "/": "a-da-servers", "true": "keys"} {
+		objects, err := render(t, "a", example(), "--set", "chains[0].daServer="+value)
+		require.NoError(t, err)
+		env := map[string]string{}
+		for _, e := range objects["StatefulSet"].Spec.Template.Spec.Containers[0].Env {
+			env[e.Name] = e.Value
+			if ref := e.From["secretKeyRef"]; ref.Name == secret && ref.Key == key {
+				env[e.Name] = server
+			}
+		}
+		for _, s := range daserver.ForNode(server) {
+			require.Equal(t, s.Value, env[opservice.FlagNameToEnvVarName(s.Flag, "OP_SUPERNODE_VN_11155420")], s.Flag)
+		}
+		if value != "true" {
+			require.Equal(t, secret, objects["Secret"].Metadata.Name)
+			require.Equal(t, map[string]string{key: server}, objects["Secret"].Secrets)
+			delete(objects, "Secret")
+		}
+		require.NotContains(t, objects, "Secret")
+		require.NotContains(t, fmt.Sprint(objects), "hunter2")
 	}
-	_, err = render(t, "a", example(), "--set", "chains[0].daServer=da:3100")
-	require.ErrorContains(t, err, "daServer")
+}
+
+// Stage: all
+func TestOnlyNamedBatchersThrottle(t *testing.T) {
+	const admitted = `--set-json=networkPolicy.from.batcher=[{"podSelector":{}}]`
+	objects, err := render(t, "a", example(), admitted, "--set", "batcherAllow={10.0.8.0/24,11155420=10.0.9.1}")
+	require.NoError(t, err)
+	require.Contains(t, objects["ConfigMap"].Data["op-node.env"], `OP_NODE_SHARED_SEQUENCER_BATCHER_ALLOW="10.0.8.0/24,11155420=10.0.9.1"`)
+	for _, reachable := range []string{admitted, "--set=networkPolicy.enabled=false"} {
+		_, err = render(t, "a", example(), reachable)
+		require.ErrorContains(t, err, "batcherAllow is missing")
+	}
 }
 
 // Stage: all
@@ -154,7 +181,7 @@ func TestFollowerKeepsProofs(t *testing.T) {
 		JWTFile: "/pod/jwt.hex", Filter: "http://127.0.0.1:8570", Proofs: true,
 	}
 	require.ElementsMatch(t, append(want.Flags(), "node"), objects["StatefulSet"].Spec.Template.Spec.Init[1].Args)
-	require.Regexp(t, `(?s)FAULT_PROOFS_NO_CHALLENGER.*FAULT_PROOFS_STRICT`, fmt.Sprint(objects))
+	require.Contains(t, fmt.Sprint(objects), "FAULT_PROOFS_NO_CHALLENGER")
 	require.NotContains(t, fmt.Sprint(objects["NetworkPolicy"].Spec.Ingress), "10000")
 
 	objects, err = render(t, "a", example(), "--set", role, "--set-json", `networkPolicy.from.client-rpc=[{"podSelector":{}}]`)
@@ -193,6 +220,8 @@ func TestRefusedValues(t *testing.T) {
 		"--set=node.env.OP_SUPERNODE_DATA_DIR=/tmp":                    "a second pod",
 		"--set=node.env.OP_NODE_SHARED_SEQUENCER_OPERATOR_KEY_FILE=/k": "a second pod",
 		"--set=node.env.OP_NODE_SHARED_SEQUENCER_ROTATION=solo":        "a second pod",
+		"--set=chains[0].daServer=da:3100":                             "daServer",
+		"--set=node.env.OP_SUPERNODE_VN_ALL_ALTDA_DA_SERVER=http://da": "may have credentials",
 		"--set=card=":              "would stop the node",
 		"--set=card=nonsense":      "no node ID",
 		"--set=operators=":         "operators is missing",

@@ -29,7 +29,7 @@ type container struct {
 	RestartPolicy string `yaml:"restartPolicy"`
 	Env           []struct {
 		Name, Value string
-		From        map[string]struct{ Key string } `yaml:"valueFrom"`
+		From        map[string]struct{ Name, Key string } `yaml:"valueFrom"`
 	}
 	Ports []struct {
 		Port int `yaml:"containerPort"`

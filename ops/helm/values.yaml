@@ -18,8 +18,8 @@ chains: []
 #    forwardTo: https://…/eth/901   # at a follower: where transactions go. It then has a gateway too
 #    forwardCA: "-----BEGIN …"      # the certificate to trust there, if it is self-signed
 #    replicas: true                 # at a follower: they can sync from its client, at the enode in its card
-#    daServer: http://da:3100       # with Alt-DA: where op-node reads its batches
-#    args: [--override.lagoon=…]    # for its client
+#    daServer: true                 # with Alt-DA: the Secret has its server's URL. A URL here goes into a Secret of the chart
+#    args: [--cache=8192]           # for its client
 #    storage: {size: 2Ti}           # overrides client.storage
 
 # For chains outside the registry.
@@ -40,6 +40,7 @@ peers: []
 # The name of your Secret, which is mounted at /secrets. Its keys:
 #   l1, l1-beacon     URLs, several with commas
 #   password          encrypts the keys on the node's volume
+#   da-server-<chain> with daServer: true; a URL that does not end with a slash
 #   relayer.key       at an operator
 #   prover.key        with prover: true
 #   p2p-<chain>.key   with gossip: true; and p2p-<chain>.key.next while you rotate it
@@ -53,9 +54,10 @@ tlsSecret: ""
 
 l1BlockTime: 12
 
-# See docs/fault-proofs.md. Findings make `status` and `check-config` fail: turn this on in a new release.
-strictFaultProofs: false
-# No op-challenger or op-dispute-mon asks this node.
+# The addresses or CIDR ranges of op-batchers, which may throttle chains. <chain>=<range> is for one chain.
+batcherAllow: []
+
+# No op-challenger or op-dispute-mon asks this node: see docs/fault-proofs.md.
 noChallenger: false
 # The clients keep weeks of proofs. A follower's op-reths also serve op-challenger, if networkPolicy.from.client-rpc admits it.
 keepProofs: false

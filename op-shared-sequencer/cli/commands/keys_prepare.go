@@ -19,6 +19,7 @@ func (a *app) prepareCommand() *cli.Command {
 			&cli.BoolFlag{Name: "follower", Usage: "Instead of --host: it is a chain owner's follower."},
 			&cli.StringSliceFlag{Name: "listen", Usage: "Ports for the card, as for init."},
 			&cli.PathFlag{Name: "signers", Usage: "File that names remote keys, as for init.", TakesFile: true},
+			&cli.PathFlag{Name: "geth-settings", Usage: "Directory with op-node.env and any op-geth-<chain>.toml. The pod gets those files with op-node's fork times."},
 			passwordFlag, lightFlag,
 		),
 	}
@@ -40,7 +41,7 @@ func (a *app) prepareKeys(c *cli.Context) error {
 		return err
 	}
 	plan := setup.Plan{
-		Listen: c.StringSlice("listen"), Signers: c.Path("signers"),
+		Listen: c.StringSlice("listen"), Signers: c.Path("signers"), From: c.Path("geth-settings"),
 		Set: &setup.Set{Host: c.String("host"), Follower: c.Bool("follower"), Password: p.Password, Cost: p.Cost},
 	}
 	for _, id := range ids {

@@ -3,14 +3,19 @@ package setup
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net"
+	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/ethereum/go-ethereum/crypto"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/signers/remotekey"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/envfile"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/card"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/keyfile"
@@ -26,6 +31,8 @@ const (
 // PrepareVolume is the part of init that a Helm chart cannot render. It keeps a node's keys in State, which is its volume, writes
 // the secrets of one pod to Config, and prints the card.
 //
+// If From has the pod's settings, each chain's op-geth also gets its configuration file there.
+//
 // With a node's ID it refuses every volume but that node's. So settings that are copied, or that outlive their volume, start nothing.
 func PrepareVolume(p Plan, node string, out io.Writer) error {
 	at, err := p.listeners()
@@ -40,7 +47,7 @@ func PrepareVolume(p Plan, node string, out io.Writer) error {
 	if r.follows() {
 		create = r.createNodeKey
 	}
-	if err := inOrder(r.moveSigners, r.readSigners, create, r.addVolumeCard); err != nil {
+	if err := inOrder(r.moveSigners, r.readSigners, create, r.addVolumeCard, r.addPodGeths); err != nil {
 		return err
 	}
 	if err := r.addSecret(adminJWTFile); err != nil {
@@ -55,6 +62,46 @@ func PrepareVolume(p Plan, node string, out io.Writer) error {
 		}
 	}
 	return json.NewEncoder(out).Encode(r.card)
+}
+
+// addPodGeths gives each op-geth the fork times that init would. A chart can read neither the chains' files nor the registry.
+func (r *run) addPodGeths() error {
+	if r.From == "" {
+		return nil
+	}
+	env, err := envfile.Read(filepath.Join(r.From, nodeFile))
+	if err != nil {
+		return err
+	}
+	for _, c := range r.Chains {
+		text, err := os.ReadFile(filepath.Join(r.From, c.name(gethPeersFile)))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) { // a client without peers has none
+			return err
+		}
+		overrides, err := r.podForks(c, env)
+		if err != nil {
+			return fmt.Errorf("chain %d: %w", c.ID, err)
+		}
+		text = append(text, "\n[Eth]\n"...)
+		for _, o := range overrides {
+			fork := strings.TrimPrefix(o.flag, "override.")
+			text = fmt.Appendf(text, "OverrideOptimism%s%s = %s\n", strings.ToUpper(fork[:1]), fork[1:], o.value)
+		}
+		r.files[filepath.Join(clientsDir, c.name(gethPeersFile))] = file{data: text}
+	}
+	return nil
+}
+
+// podForks is gethForks for op-node's variables. The chart has a chain's genesis beside its rollup config.
+func (r *run) podForks(c Chain, env map[string]string) (settings, error) {
+	pod := &run{Plan: r.Plan, nodeFlags: nodeFlags(r.Chains), files: files{nodeFile: {env: env}}}
+	if path := pod.nodeValue(c.name("vn.%d.rollup.config")); path != "" {
+		genesis := filepath.Join(filepath.Dir(path), filepath.Base(c.name(genesisFile)))
+		if err := errors.Join(pod.files.copy(c.name(rollupFile), path, false), pod.files.copy(c.name(genesisFile), genesis, false)); err != nil {
+			return nil, err
+		}
+	}
+	return pod.gethForks(c), nil
 }
 
 func (r *run) checkVolume(node string) error {

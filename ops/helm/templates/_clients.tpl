@@ -11,6 +11,8 @@
   args: [init, --datadir=/data/, {{ $at.genesis }}]
   {{- include "sequencer.client" $at | nindent 2 }}
 {{- end }}
+{{- /* op-node tells an operator's op-reth by admin_* who gets its mempool. */}}
+{{- $admin := and (eq $v.client.kind "op-reth") (eq $v.role "operator") (not (regexMatch "admin|all" $v.client.modules)) }}
 - name: client-{{ $id }}
   restartPolicy: Always
   args:
@@ -22,7 +24,7 @@
     - --{{ . }}
     - "--{{ . }}.addr={{ if include "sequencer.servesKona" $ }}{{ $v.listenAddress }}{{ else }}127.0.0.1{{ end }}"
     - --{{ . }}.port={{ $at.rpc }}
-    - --{{ . }}.api={{ $v.client.modules }}
+    - --{{ . }}.api={{ if $admin }}admin,{{ end }}{{ $v.client.modules }}
     {{- end }}
     - --authrpc.addr=127.0.0.1
     - --authrpc.port={{ $at.auth }}
@@ -62,6 +64,7 @@ volumeMounts:
 - --syncmode=full
 - --verbosity=2
 - --nodiscover
+- --rollup.txpool.trusted-peers-only
 - --txpool.nolocals
 - --txpool.journalremotes
 - --rollup.interoprpc=http://127.0.0.1:{{ .Values.ports.rpc }}
@@ -86,8 +89,8 @@ volumeMounts:
 {{- end }}
 {{- if or (eq .Values.role "operator") .chain.replicas }}
 - --nodekey=/pod/client-{{ .id }}.nodekey
-- --config=/etc/op-shared-sequencer/op-geth-{{ .id }}.toml
 {{- end }}
+- --config=/pod/op-geth-{{ .id }}.toml {{- /* `keys prepare` writes it, with op-node's fork times */}}
 {{- end }}
 
 {{- /* A test compares these with internal/superchain/reth. */}}
@@ -126,5 +129,7 @@ volumeMounts:
 {{- end }}
 {{- if ne .Values.role "operator" }}
 - --rollup.disable-tx-pool-gossip
+{{- else if not (contains "tx-propagation-policy" (toJson (list .Values.client.args .chain.args))) }}
+- --tx-propagation-policy=trusted
 {{- end }}
 {{- end }}

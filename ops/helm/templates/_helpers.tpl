@@ -21,6 +21,12 @@ op-shared-sequencer/group: {{ .Values.disruptionBudget.group | default .Release.
 {{ range .Values.chains }}{{ if .gossip }}yes{{ end }}{{ end }}
 {{- end }}
 
+{{- /* The DA servers whose URLs are among the values, as the keys of a Secret. */}}
+{{- define "sequencer.daServers" -}}
+{{ range .Values.chains }}{{ if kindIs "string" .daServer }}da-server-{{ int64 .id }}: {{ trimSuffix "/" .daServer | quote }}
+{{ end }}{{ end }}
+{{- end }}
+
 {{- /* listenAddress, as it stands before a port. */}}
 {{- define "sequencer.listen" -}}
 {{ printf (contains ":" .Values.listenAddress | ternary "[%s]" "%s") .Values.listenAddress }}

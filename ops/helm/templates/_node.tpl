@@ -37,8 +37,11 @@ OP_SUPERNODE_METRICS_ENABLED: "true"
 {{ $ours }}_TLS_CERT: /tls/tls.crt
 {{ $ours }}_TLS_KEY: /tls/tls.key
 {{- end }}
-{{- if $v.strictFaultProofs }}
-{{ $ours }}_FAULT_PROOFS_STRICT: "true"
+{{- /* A network plugin may ignore the policy, so op-node also goes by the caller's address. */}}
+{{- if $v.batcherAllow }}
+{{ $ours }}_BATCHER_ALLOW: {{ join "," $v.batcherAllow | quote }}
+{{- else if and $gossips (or $v.networkPolicy.from.batcher (not $v.networkPolicy.enabled)) (not (hasKey $v.node.env (print $ours "_BATCHER_ALLOW"))) }}
+{{- fail "batcherAllow is missing, so no op-batcher could throttle its chain: expected the range from which its pods get their addresses" }}
 {{- end }}
 {{- if $v.noChallenger }}
 {{ $ours }}_FAULT_PROOFS_NO_CHALLENGER: "true"
@@ -74,9 +77,8 @@ OP_SUPERNODE_VN_{{ $id }}_ROLLUP_CONFIG: /chains/rollup-{{ $id }}.json
 {{- else }}
 {{- fail (printf "chain %d has no network: expected one, or chainFiles.volume" $id) }}
 {{- end }}
-{{- with $c.daServer }}
+{{- if $c.daServer }}
 OP_SUPERNODE_VN_{{ $id }}_ALTDA_ENABLED: "true"
-OP_SUPERNODE_VN_{{ $id }}_ALTDA_DA_SERVER: {{ trimSuffix "/" . | quote }}
 OP_SUPERNODE_VN_{{ $id }}_ALTDA_GET_TIMEOUT: 1m0s
 {{- end }}
 {{- if $c.gossip }}
@@ -108,6 +110,9 @@ OP_SUPERNODE_DISABLE_P2P: "true"
 {{- range $name, $value := .Values.node.env }}
   {{- if regexMatch "^OP_(SUPERNODE|NODE_SHARED_SEQUENCER)_(DATA_DIR|OPERATOR_KEY|ROTATION|ENABLED)" $name }}
     {{- fail (printf "node.env.%s would let a second pod act as this node: remove it" $name) }}
+  {{- end }}
+  {{- if regexMatch "_ALTDA_DA_SERVER$" $name }}
+    {{- fail (printf "node.env.%s would show a URL that may have credentials: expected the chain's daServer instead" $name) }}
   {{- end }}
   {{- $_ := set $all $name $value }}
 {{- end }}

@@ -55,6 +55,12 @@ env:
   {{- range $name, $key := dict "OP_SUPERNODE_L1_ETH_RPC" "l1" "OP_SUPERNODE_L1_BEACON" "l1-beacon" "OP_SHARED_SEQUENCER_L1" "l1" }}
   - {name: {{ $name }}, valueFrom: {secretKeyRef: {name: {{ quote $.Values.secret }}, key: {{ $key }}}}}
   {{- end }}
+  {{- range .Values.chains }}
+  {{- if .daServer }}
+  {{- $secret := kindIs "string" .daServer | ternary (print $.Release.Name "-da-servers") $.Values.secret }}
+  - {name: OP_SUPERNODE_VN_{{ int64 .id }}_ALTDA_DA_SERVER, valueFrom: {secretKeyRef: {name: {{ quote $secret }}, key: da-server-{{ int64 .id }}}}}
+  {{- end }}
+  {{- end }}
 {{- end }}
 
 {{- /* Without a card it makes the keys. With one it lets the pod start only on that node's volume. */}}
@@ -76,6 +82,9 @@ env:
     {{- end }}
     {{- if .Values.card }}
     - --node={{ include "sequencer.nodeID" . }}
+    {{- if eq .Values.client.kind "op-geth" }}
+    - --geth-settings=/etc/op-shared-sequencer/
+    {{- end }}
     {{- end }}
   {{- include "sequencer.container" . | nindent 2 }}
 {{- end }}

@@ -29,3 +29,12 @@ data:
   {{- end }}
   {{- end }}
   {{- end }}
+{{- with include "sequencer.daServers" . }}
+---
+apiVersion: v1
+kind: Secret
+metadata:
+  name: {{ $.Release.Name }}-da-servers
+  labels: {{- include "sequencer.labels" $ | nindent 4 }}
+stringData: {{- . | nindent 2 }}
+{{- end }}

@@ -20,7 +20,7 @@ spec:
       annotations:
         kubectl.kubernetes.io/default-container: op-node
         {{- /* The files that are read only at the start. op-node reloads its peers. */}}
-        checksum/settings: {{ list .Values.operators .Values.signers (and (eq .Values.role "operator") $enodes) | toJson | sha256sum | quote }}
+        checksum/settings: {{ list .Values.operators .Values.signers (and (eq .Values.role "operator") $enodes) (include "sequencer.daServers" .) | toJson | sha256sum | quote }}
         {{- range $name, $value := .Values.podAnnotations }}
         {{ $name }}: {{ quote $value }}
         {{- end }}
