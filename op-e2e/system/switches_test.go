@@ -34,7 +34,6 @@ func newSolo(t *testing.T, initFlags string) solo {
 	o.startClients(chainA)
 	o.run(fmt.Sprintf("op-geth --datadir=%s --state.scheme=hash --cache=32 init chains/%s", o.client(chainB), genesis.L2File(chainB)), nil)
 	o.startGeth("op-geth", chainB)
-	o.run("rm chains/p2p-*.key", nil)
 	line := fmt.Sprintf("op-shared-sequencer init --dir op --from chains --l1 %s --l1-beacon %s --l1-block-time %d --engine-public 901=ws://127.0.0.1:%d "+
 		"--listen node-rpc=%d --listen rpc=%d --listen metrics=%d --listen batcher=%d",
 		s.l1.HTTP(), s.l1.Beacon(), pace.Seconds(2), o.port(o.client(chainA)), o.port(o.name), o.port(o.name, "shared"), o.port("metrics"), o.port("batcher"))
