@@ -10,6 +10,8 @@ import (
 	"github.com/ethereum-optimism/optimism/op-core/interop"
 	"github.com/ethereum-optimism/optimism/op-core/interop/messages"
 	"github.com/ethereum-optimism/optimism/op-service/eth/safety"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/sequencing/switches"
 )
 
 // accessListChecker checks the messages that a transaction declares.
@@ -65,15 +67,18 @@ func (a *publicAdmin) GetFailsafeEnabled(context.Context) (bool, error) {
 // admin also sets the failsafe. Its callers are authenticated.
 type admin struct {
 	publicAdmin
-	log log.Logger
+	switches *switches.Store
+	log      log.Logger
 }
 
-func (a *api) admin() *admin { return &admin{publicAdmin{a.status.messages.executor}, a.log} }
+func (a *api) admin() *admin {
+	return &admin{publicAdmin{a.status.messages.executor}, a.switches, a.log}
+}
 
-// SetFailsafeEnabled sets the failsafe until the process ends. It only affects this operator: blocks of
-// other leaders may execute messages until these set theirs.
+// SetFailsafeEnabled only affects this operator: blocks of other leaders may execute messages until these set theirs.
 func (a *admin) SetFailsafeEnabled(_ context.Context, enabled bool) error {
-	a.failsafe.SetFailsafe(enabled)
+	err := a.switches.SetFailsafe(enabled)
+	a.failsafe.SetFailsafe(a.switches.Failsafe())
 	a.log.Warn("Failsafe was set", "enabled", enabled)
-	return nil
+	return err
 }
