@@ -31,6 +31,7 @@ import (
 
 // chain has block 1, and none of its states.
 type chain struct {
+	unbounded bool // its tracers
 	outage   error
 	txs      []eth.Data
 	receipts types.Receipts
@@ -86,9 +87,15 @@ func (c *chain) Receipts(context.Context, common.Hash) (types.Receipts, error) {
 	return c.receipts, c.err
 }
 
-func (c *chain) CallContext(_ context.Context, result any, _ string, _ ...any) error {
+func (c *chain) CallContext(_ context.Context, result any, method string, _ ...any) error {
 	if c.outage != nil {
 		return c.outage
+	}
+	if method == "debug_traceMemory" {
+		if c.unbounded {
+			return &client.Error{Code: -32601}
+		}
+		return nil
 	}
 	if c.trace == nil {
 		return errors.New("geth.internal has no such state")
@@ -123,6 +130,17 @@ func carrier(t *testing.T, p *synccall.Plan, place int) engine.Call {
 	c, err := p.Carrier(in, place)
 	require.NoError(t, err)
 	return c
+}
+
+func TestNoTraceAtAnUnboundedClient(t *testing.T) {
+	a, _, r := twoChains()
+	hash := a.add(engine.Call{To: target, Data: []byte{9}}, true)
+	a.trace, a.unbounded = &client.Frame{Type: "CALL", Output: []byte{1}}, true
+	e, err := r.Execution(t.Context(), hash)
+	require.NoError(t, err)
+	require.Contains(t, e.Untraced, "--shared-sequencer.rpc.trusted")
+	require.Empty(t, e.Calls[0].Output)
+	require.False(t, MayBeTracedLater(e))
 }
 
 func TestEveryPartLeadsToAll(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 	"github.com/ethereum/go-ethereum/rpc"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ration"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
@@ -42,7 +43,14 @@ func (r *Reader) traces(ctx context.Context, parts []part) (map[uint64]*client.F
 	traces := map[uint64]*client.Frame{}
 	for _, p := range parts {
 		f := new(client.Frame)
-		err := r.chains[p.chain].Public.CallContext(ctx, f, "debug_traceTransaction", p.tx.Hash(), options)
+		ask := r.chains[p.chain].Public.CallContext
+		err := ration.CheckTrace(ctx, ask)
+		if errors.Is(err, ration.ErrUnboundedTrace) {
+			return nil, fmt.Errorf("chain %d: %w", p.chain, err)
+		}
+		if err == nil {
+			err = ask(ctx, f, "debug_traceTransaction", p.tx.Hash(), options)
+		}
 		if isOutage(err) {
 			return nil, fmt.Errorf("the client of chain %d does not answer%s", p.chain, tryAgain)
 		}

@@ -57,6 +57,10 @@ func TestTracersHavePlaces(t *testing.T) {
 				running.Add(1)
 				<-end
 			}
+			if request.Method == "debug_traceMemory" {
+				fmt.Fprint(out, `{"id":1,"result":"0x1"}`)
+				return
+			}
 			fmt.Fprint(out, `{"id":1,"result":{}}`)
 		}))
 		w := newWorld(t, func(cfg *Config) {

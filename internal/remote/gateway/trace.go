@@ -15,10 +15,11 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/calltree"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ethrpc"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ration"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
 )
 
-// traceOptions are all that a user may choose. Other tracers run the user's code in the client, or fill its memory.
+// traceOptions are all that a user may choose. Other tracers run the user's code in the client, or cannot show remote calls.
 type traceOptions struct {
 	Tracer string `json:"tracer"`
 	Config struct {
@@ -82,7 +83,12 @@ func (m *debug) TraceCall(ctx context.Context, call, block param, o *traceOption
 		result, err := m.trace(ctx, "debug_traceCall", call, block, o)
 		return local{plain, result, err}
 	}
-	here := inPlace(ctx, m.link.traces, func() local { return m.readLocally(ctx, q, args, ask) })
+	here := inPlace(ctx, m.link.traces, func() local {
+		if err := ration.CheckTrace(ctx, m.chain.Ask); err != nil {
+			return local{err: err}
+		}
+		return m.readLocally(ctx, q, args, ask)
+	})
 	if here.verdict != remote {
 		return here.result, here.err
 	}
@@ -108,6 +114,9 @@ func (m *debug) TraceTransaction(ctx context.Context, hash common.Hash, o *trace
 	}
 	callsRouter := false
 	local, err := m.heavily(ctx, func() (json.RawMessage, error) {
+		if err := ration.CheckTrace(ctx, m.chain.Ask); err != nil {
+			return nil, err
+		}
 		asked, err := m.trace(ctx, "debug_traceTransaction", hash, o)
 		whole := asked
 		if err == nil && o.Config.OnlyTopCall && bytes.Contains(asked, []byte(`"error"`)) { // its reason may lie deeper
@@ -158,7 +167,7 @@ func withAbort(local json.RawMessage, e *client.Execution) (any, error) {
 	return fields, nil
 }
 
-// blockTraceOptions are those that indexers need. What these tracers keep is bounded by gas that was paid for.
+// blockTraceOptions are those that indexers need.
 type blockTraceOptions struct {
 	Tracer string          `json:"tracer"`
 	Config map[string]bool `json:"tracerConfig,omitempty"`
@@ -177,5 +186,10 @@ func (s *server) traceBlock(ctx context.Context, method string, block param, o *
 	if o == nil || o.Tracer != "callTracer" && o.Tracer != "prestateTracer" {
 		return nil, ethrpc.Invalid(`expected the tracer "callTracer" or "prestateTracer": the gateway runs no other tracer`)
 	}
-	return s.heavily(ctx, func() (json.RawMessage, error) { return s.trace(ctx, method, block, o) })
+	return s.heavily(ctx, func() (json.RawMessage, error) {
+		if err := ration.CheckTrace(ctx, s.chain.Ask); err != nil {
+			return nil, err
+		}
+		return s.trace(ctx, method, block, o)
+	})
 }

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/netip"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/tcp"
@@ -39,10 +40,15 @@ type caller struct {
 	trusted, surplus bool
 }
 
+const trustedPrefix = "trusted:"
+
+// IsTrusted says whether a request's remote address is among Callers.Trusted.
+func IsTrusted(remote string) bool { return strings.HasPrefix(remote, trustedPrefix) }
+
 // String is no IP address for a trusted caller, so no limit by address applies to it.
 func (c caller) String() string {
 	if c.trusted {
-		return "trusted:" + c.TCPAddr.String()
+		return trustedPrefix + c.TCPAddr.String()
 	}
 	return c.TCPAddr.String()
 }

@@ -113,6 +113,9 @@ func (s *set) openPorts(n *cluster.Node) error {
 		wallets = append(wallets, fmt.Sprintf("%d=%s", chain, n.URL(network.Public, chain)))
 	}
 	n.Node.Set("shared-sequencer.wallets", strings.Join(wallets, ","))
+	if s.Programs.Engines != devnet.Process { // or visitors would get no traces
+		n.Node.Set("shared-sequencer.rpc.trusted", "127.0.0.1")
+	}
 	s.operators = append(s.operators, o)
 	return errors.Join(errs...)
 }
