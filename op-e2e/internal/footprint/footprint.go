@@ -17,6 +17,7 @@ import (
 var (
 	heapLine       = regexp.MustCompile(`(?m)^# HeapAlloc = (\d+)`)
 	goroutinesLine = regexp.MustCompile(`^goroutine profile: total (\d+)`)
+	peakLine       = regexp.MustCompile(`(?m)^VmHWM:\s+(\d+) kB`)
 	residentLine   = regexp.MustCompile(`(?m)^VmRSS:\s+(\d+) kB`)
 )
 
@@ -70,13 +71,18 @@ func Descriptors(pid int) (int, error) {
 }
 
 // Resident returns the bytes of a process that are in memory, garbage included.
-func Resident(pid int) (int, error) {
+func Resident(pid int) (int, error) { return memory(pid, residentLine) }
+
+// Peak returns the most that Resident has been.
+func Peak(pid int) (int, error) { return memory(pid, peakLine) }
+
+func memory(pid int, line *regexp.Regexp) (int, error) {
 	file := fmt.Sprintf("/proc/%d/status", pid)
 	text, err := os.ReadFile(file)
 	if err != nil {
 		return 0, err
 	}
-	kibibytes, err := figure(file, text, residentLine)
+	kibibytes, err := figure(file, text, line)
 	return kibibytes << 10, err
 }
 
