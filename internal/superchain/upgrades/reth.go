@@ -20,25 +20,34 @@ import (
 // v2.3.3, cannot be told from its neighbours. It needs no row, as all of them are below the first.
 var rethMinimums = []struct {
 	release string
-	from    func(*rollup.Config) *uint64 // the timestamp from which the chain needs it, if ever
-	lack    string                       // of earlier releases
+	from    func(Client) *uint64 // the timestamp from which the chain needs it, if ever
+	lack    string               // of earlier releases
 }{
 	{"v2.4.3", always, "lets a batcher mint ether with a forged deposit"},
 	{"v2.8.1", always, "can accept a wrong state root"},
+	{"v2.9.0", ifGossiping, "gives its mempool to any peer that connects"},
 	{"v2.10.0", lagoonTime, "cannot follow Lagoon"},
 }
 
-func always(*rollup.Config) *uint64       { return new(uint64) }
-func lagoonTime(r *rollup.Config) *uint64 { return r.LagoonTime }
+func always(Client) *uint64       { return new(uint64) }
+func lagoonTime(c Client) *uint64 { return c.Chain.LagoonTime }
+
+func ifGossiping(c Client) *uint64 {
+	if !c.Gossips {
+		return nil
+	}
+	return always(c)
+}
 
 // ErrNoRelease is the answer of an op-reth that was built without a release's version.
 var ErrNoRelease = errors.New("its op-reth names no release")
 
 // Client is an execution client of a chain.
 type Client struct {
-	Second bool // it only judges the blocks of another client
-	Chain  *rollup.Config
-	Engine Endpoint // its Engine API
+	Second  bool // it only judges the blocks of another client
+	Gossips bool // it shares its mempool with other operators
+	Chain   *rollup.Config
+	Engine  Endpoint // its Engine API
 }
 
 func (c Client) String() string { return fmt.Sprintf("chain %s's %s", c.Chain.L2ChainID, c.role()) }
@@ -78,7 +87,7 @@ func (c Client) ofReth(release string) []Risk {
 	var needed string
 	first := Never
 	for _, minimum := range rethMinimums {
-		if from := minimum.from(c.Chain); from != nil && semver.Compare(release, minimum.release) < 0 {
+		if from := minimum.from(c); from != nil && semver.Compare(release, minimum.release) < 0 {
 			lacks = append(lacks, minimum.lack)
 			needed = minimum.release
 			first = min(first, *from)

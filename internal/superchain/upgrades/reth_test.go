@@ -64,6 +64,16 @@ func TestRethReleases(t *testing.T) {
 	}
 }
 
+func TestRethThatLeaksItsMempool(t *testing.T) {
+	alone := Client{Chain: &rollup.Config{L2ChainID: big.NewInt(10)}}
+	inSet := Client{Chain: alone.Chain, Gossips: true}
+	require.Empty(t, alone.ofReth("v2.8.2"))
+	require.Empty(t, inSet.ofReth("v2.9.0"))
+	risks := inSet.ofReth("v2.8.2")
+	require.Len(t, risks, 1)
+	require.Contains(t, risks[0].Text, "gives its mempool to any peer that connects: upgrade it to v2.9.0")
+}
+
 func TestManualNamesRethMinimums(t *testing.T) {
 	page, err := os.ReadFile("../../../docs/engines.md")
 	require.NoError(t, err)
