@@ -33,6 +33,8 @@ func TestEtherBetweenSeparateLockboxes(t *testing.T) {
 		Data: sendETHTo(counter),
 	})
 	sendsByContract := order{from: wallets[2], to: bridges, value: wide(5), gas: 900_000, tip: gwei(1)}.signed(chainA)
+	sketched := order{from: wallets[5], to: *pays.To(), work: 1, value: wide(2), gas: 900_000, tip: gwei(1)}.signed(chainA)
+	require.NoError(t, n.send(sketched), "before the hold, so that the leader has its sketch")
 
 	n.etherHeld.Store(true)
 	for _, tx := range []*types.Transaction{pays, sends, sendsByContract} {
@@ -55,6 +57,7 @@ func TestEtherBetweenSeparateLockboxes(t *testing.T) {
 		require.Equal(t, types.ReceiptStatusSuccessful, n.receipt(tx).Status)
 	}
 	require.Nil(t, n.receipt(pays))
+	require.Nil(t, n.receipt(sketched))
 	require.Zero(t, there())
 	require.Contains(t, n.pool.WalletTxByHash(n.rollups[chainA].ID, pays.Hash()).Reason, errSeparate.Error())
 
@@ -63,10 +66,10 @@ func TestEtherBetweenSeparateLockboxes(t *testing.T) {
 	for range 20 {
 		n.block()
 	}
-	for _, tx := range []*types.Transaction{pays, sends, sendsByContract} {
+	for _, tx := range []*types.Transaction{pays, sketched, sends, sendsByContract} {
 		require.Equal(t, types.ReceiptStatusSuccessful, n.receipt(tx).Status)
 	}
-	require.EqualValues(t, 5, there())
+	require.EqualValues(t, 5+2, there())
 }
 
 // Both outlast their first bundles. The second one proves remote only when its gap is filled, and must not run alone then.
