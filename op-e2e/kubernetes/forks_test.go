@@ -7,8 +7,11 @@ import (
 	"testing"
 
 	"github.com/ethereum/go-ethereum/eth/ethconfig"
+	"github.com/ethereum/go-ethereum/params"
+	"github.com/ethereum/go-ethereum/superchain"
 	"github.com/stretchr/testify/require"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/registry"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/upgrades"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/shipped"
 )
@@ -30,7 +33,7 @@ func (r *release) gethOf(chain string) ethconfig.Config {
 // Stage: all
 func TestGethHasTheForkTimesOfOpNode(t *testing.T) {
 	const later uint64 = 4_000_000_000
-	w := newWorld(t)
+	w := newChains(t)
 	for chain, lagoon := range map[string]any{"901": later, "902": nil} { // their genesis files begin with Lagoon
 		var rollup map[string]json.RawMessage
 		require.NoError(t, json.Unmarshal([]byte(read(t, w.chains, "rollup-"+chain+".json")), &rollup))
@@ -45,9 +48,17 @@ func TestGethHasTheForkTimesOfOpNode(t *testing.T) {
 	require.Equal(t, new(later), own.gethOf("901").OverrideOptimismInterop)
 	require.Equal(t, new(uint64(upgrades.Never)), own.gethOf("902").OverrideOptimismInterop)
 
-	builtIn := listed.gethOf("11155420")
-	require.Nil(t, builtIn.OverrideOptimismInterop)
-	require.NotNil(t, builtIn.Genesis.Config.LagoonTime, "op-geth has the registry's times")
+	require.Nil(t, listed.gethOf("11155420").OverrideOptimismInterop, "op-geth has the registry's times built in")
+	for _, id := range []uint64{11155420, 1301} {
+		builtIn, err := superchain.Chains[id].Config()
+		require.NoError(t, err)
+		chain, err := params.LoadOPStackChainConfig(builtIn)
+		require.NoError(t, err)
+		node, err := registry.Find("", id)
+		require.NoError(t, err)
+		require.NotNil(t, chain.LagoonTime)
+		require.Equal(t, node.Rollup.LagoonTime, chain.LagoonTime)
+	}
 	listed.values["node"] = values{"env": values{"OP_SUPERNODE_VN_ALL_OVERRIDE_LAGOON": "4000000000"}}
 	require.Equal(t, new(later), listed.gethOf("11155420").OverrideOptimismInterop)
 }

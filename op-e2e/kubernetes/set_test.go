@@ -29,13 +29,19 @@ type world struct {
 	bin, chains, l1, beacon string
 }
 
-func newWorld(t *testing.T) *world {
+// newChains is a world whose L1 does not run.
+func newChains(t *testing.T) *world {
 	tool(t, "helm")
 	w := &world{t: t, chains: filepath.Join(t.TempDir(), "chains")}
 	for _, name := range []string{"devnet", "op-geth", "op-node", "op-shared-sequencer"} {
 		w.bin = filepath.Dir(systemtest.Program(t, name))
 	}
 	must(t, w.command("devnet", "genesis", "--out", w.chains, "--l2.block-time=2", "--lean-genesis"))
+	return w
+}
+
+func newWorld(t *testing.T) *world {
+	w := newChains(t)
 	port := freePort(t)
 	w.l1, w.beacon = "http://"+loopback(port), "http://"+loopback(port+1)
 	background(t, "l1", w.command("devnet", "l1", "--genesis", filepath.Join(w.chains, "l1-genesis.json"), "--datadir", t.TempDir(),
