@@ -278,8 +278,8 @@ func testStrangersAtAClient(t *testing.T, engines devnet.EngineMode, program str
 		require.NoError(t, err)
 		if engines == devnet.Process {
 			require.ErrorContains(t, trace(400), "the trace needs more than 256 MB of memory")
-			require.NoError(t, trace(42), "the most that fit")
-			require.ErrorContains(t, trace(43), "the trace needs more than 256 MB of memory")
+			require.NoError(t, trace(31), "the most that fit")
+			require.ErrorContains(t, trace(32), "the trace needs more than 256 MB of memory")
 		} else {
 			require.ErrorContains(t, trace(400), "--shared-sequencer.rpc.trusted")
 		}

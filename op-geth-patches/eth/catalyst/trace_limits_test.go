@@ -101,7 +101,7 @@ func TestTraceMemory(t *testing.T) {
 			[]string{named("keccak256PreimageTracer"), named("erc7562Tracer")}},
 		"transient slots": {100_000, func(p *program.Program) { p.Op(vm.DUP1, vm.TLOAD, vm.POP) }, nil, []string{named("erc7562Tracer")}},
 		"steps":           {200_000, func(*program.Program) {}, nil, []string{`"disableStack": true`, `"limit": 9000000000`}},
-		"memory":          {1000, func(p *program.Program) { p.Push(64 << 10).Op(vm.MLOAD, vm.POP) }, nil, []string{`"enableMemory": true`}},
+		"memory":          {1000, func(p *program.Program) { p.Push(16 << 10).Op(vm.MLOAD, vm.POP) }, nil, []string{`"enableMemory": true`}},
 		"storage":         {5000, func(p *program.Program) { p.Op(vm.DUP1, vm.SLOAD, vm.POP) }, nil, []string{`"disableStorage": false`}},
 	} {
 		for _, tracer := range c.tracers {
@@ -162,7 +162,7 @@ func TestTraceMemoryOfABlock(t *testing.T) {
 	blockOf := func(count int) (last *types.Transaction) {
 		var txs []*types.Transaction
 		for range count {
-			txs = append(txs, opTx(0, types.DynamicFeeTx{Nonce: nonce, Gas: 1_000_000, Data: repeated(10, calling(0x7777, 64<<10))}))
+			txs = append(txs, opTx(0, types.DynamicFeeTx{Nonce: nonce, Gas: 1_000_000, Data: repeated(4, calling(0x7777, 64<<10))}))
 			nonce++
 		}
 		n.accept(n.build(n.attrs(n.head(), txs...)))

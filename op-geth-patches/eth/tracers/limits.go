@@ -41,14 +41,14 @@ var Limits = struct {
 	JavaScript bool
 }{Memory: 256 << 20, JavaScript: true}
 
-// What a trace takes until it is sent, in bytes. TestTraceMemory holds these against the heap.
+// What a trace takes until it is sent, in bytes, with its garbage.
 const (
-	// dataCost is for a byte that a tracer copies. It becomes two of JSON, which the tracer and the server each encode and copy.
-	dataCost = 12
-	// resultCost is for a byte of a finished result.
-	resultCost = 4
-	frameCost  = 4 << 10
-	entryCost  = 512 // a log, a slot or an account
+	// resultCost is for a byte of JSON, which the tracer and the server each encode and copy.
+	resultCost = 8
+	// dataCost is for a byte that a tracer copies, and then writes in hex.
+	dataCost  = 2 * resultCost
+	frameCost = 4 << 10
+	entryCost = 512 // a log, a slot or an account
 	// reasonFactor is for the output of a revert, which a tracer repeats as text, with up to six characters for a byte.
 	reasonFactor = 4
 	// A frame is encoded again for each frame around it. It counts once more for this many of those.
