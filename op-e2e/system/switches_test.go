@@ -1,6 +1,7 @@
 package system
 
 import (
+	"crypto/ecdsa"
 	"fmt"
 	"math/big"
 	"net/http/httptest"
@@ -13,6 +14,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/crypto"
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
 	"github.com/lmittmann/w3"
 	"github.com/stretchr/testify/require"
@@ -66,6 +68,9 @@ func (o solo) admin(chain uint64, call string) string {
 	return o.run(fmt.Sprintf("op-shared-sequencer admin --dir op %d %s", chain, call), nil)
 }
 
+// user has ether from the genesis on.
+func (o solo) user(i int) *ecdsa.PrivateKey { return must.Get(o.keys.User(i)) }
+
 func (o solo) head(chain uint64) *types.Header {
 	return must.Get(o.dial(o.clientURL(chain)).HeaderByNumber(o.ctx, nil))
 }
@@ -117,11 +122,11 @@ func TestSwitchesOutlastRestarts(t *testing.T) {
 	transfer := func(tip string) *types.DynamicFeeTx {
 		return &types.DynamicFeeTx{To: new(common.Address), Gas: 21_000, GasTipCap: w3.I(tip), GasFeeCap: w3.I("10 gwei")}
 	}
-	cheap := types.MustSignNewTx(account(1).Key, types.LatestSignerForChainID(bigInt(chainA)), transfer("2 gwei"))
+	cheap := types.MustSignNewTx(o.user(1), types.LatestSignerForChainID(bigInt(chainA)), transfer("2 gwei"))
 	require.NoError(t, on.SendTransaction(o.ctx, cheap))
-	o.mine(on, account(2).Key, transfer("3 gwei"))
+	o.mine(on, o.user(2), transfer("3 gwei"))
 	o.goesOn(chainA)
-	require.Zero(t, must.Get(on.NonceAt(o.ctx, account(1).Address, nil)), "it pays less than the minimum tip")
+	require.Zero(t, must.Get(on.NonceAt(o.ctx, crypto.PubkeyToAddress(o.user(1).PublicKey), nil)), "it pays less than the minimum tip")
 
 	o.say("nor does upstream's sequencer resume the chain")
 	o.runNode("--shared-sequencer.enabled=false --vn.all.sequencer.enabled")
@@ -157,7 +162,7 @@ func TestOnlyNamedBatchersThrottle(t *testing.T) {
 	require.Contains(t, string(refusal.Body), "--batcher-allow")
 	require.NoError(t, throttle(proxy.URL, chainB, 0))
 	require.NoError(t, throttle(localURL(o.port("batcher")), chainA, 0))
-	sent := o.transact(o.dial(o.clientURL(chainA)), account(1).Key, common.Address{1}, big.NewInt(1), nil)
+	sent := o.transact(o.dial(o.clientURL(chainA)), o.user(1), common.Address{1}, big.NewInt(1), nil)
 
 	o.say("a batcher that is not named goes on posting")
 	o.start(batcherOf(chainA), fmt.Sprintf("op-batcher %s --l2-eth-rpc=%s/901 --rollup-rpc=%[2]s/901 --rpc.addr=127.0.0.1 --rpc.port=0 --max-channel-duration=1 "+

@@ -2,12 +2,9 @@ package service
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"sync"
-
-	gethrpc "github.com/ethereum/go-ethereum/rpc"
 
 	opnodeconfig "github.com/ethereum-optimism/optimism/op-node/config"
 	"github.com/ethereum-optimism/optimism/op-service/client"
@@ -25,21 +22,27 @@ type stops struct {
 	asking  sync.WaitGroup
 }
 
-// chainStop learns a chain's risks before the chain's node uses its client: at the start, and when the client returns.
+// chainStop learns a chain's risks before the chain's node first uses its client. So a restart does not resume the chain.
 type chainStop struct {
 	upgrades.Stop
-	asking *sync.WaitGroup
 	// ask sets the risks that follow from answers. It is set before the virtual nodes start.
 	ask func()
-
-	mu    sync.Mutex
-	asked chan struct{} // closed once ask has returned; nil until it is called
+	// asked begins that at its first call, and the channel is closed afterwards. No caller's deadline ends the questions.
+	asked func() <-chan struct{}
 }
 
 func newStops(cfg *config.Config) *stops {
 	s := &stops{byChain: map[sequence.ChainID]*chainStop{}}
 	for _, id := range cfg.Host.Chains {
-		stop := &chainStop{asking: &s.asking, ask: func() {}}
+		stop := &chainStop{ask: func() {}}
+		stop.asked = sync.OnceValue(func() <-chan struct{} {
+			done := make(chan struct{})
+			s.asking.Go(func() {
+				defer close(done)
+				stop.ask()
+			})
+			return done
+		})
 		stop.Set("settings", cfg.RisksOf(id))
 		s.byChain[sequence.ChainID(id)] = stop
 	}
@@ -67,39 +70,14 @@ func (s *stops) guard(nodes map[eth.ChainID]*opnodeconfig.Config) map[eth.ChainI
 	return out
 }
 
-// answers asks unless that has been done. A caller's deadline does not end the questions, or none might ever be answered.
-func (c *chainStop) answers() <-chan struct{} {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.asked == nil {
-		asked := make(chan struct{})
-		c.asked = asked
-		c.asking.Go(func() {
-			defer close(asked)
-			c.ask()
-		})
-	}
-	return c.asked
-}
-
-// forget has the client asked again, unless that has happened since these answers.
-func (c *chainStop) forget(answers <-chan struct{}) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.asked == answers {
-		c.asked = nil
-	}
-}
-
 type guardedRPC struct {
 	client.RPC
 	stop *chainStop
 }
 
 func (r guardedRPC) CallContext(ctx context.Context, result any, method string, args ...any) error {
-	answers := r.stop.answers()
 	select {
-	case <-answers:
+	case <-r.stop.asked():
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -108,11 +86,7 @@ func (r guardedRPC) CallContext(ctx context.Context, result any, method string, 
 			return fmt.Errorf("the chain is stopped: %s", why)
 		}
 	}
-	err := r.RPC.CallContext(ctx, result, method, args...)
-	if isUnreachable(err) { // it may return as another release, or with other flags
-		r.stop.forget(answers)
-	}
-	return err
+	return r.RPC.CallContext(ctx, result, method, args...)
 }
 
 // newBlockIn returns the timestamp of the block that a call of the Engine API builds or imports.
@@ -126,10 +100,4 @@ func newBlockIn(args []any) (timestamp uint64, _ bool) {
 		}
 	}
 	return 0, false
-}
-
-func isUnreachable(err error) bool {
-	_, answered := errors.AsType[gethrpc.Error](err)
-	slow := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)
-	return err != nil && !answered && !slow
 }

@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -10,15 +11,20 @@ import (
 
 	"github.com/ethereum/go-ethereum/log"
 
+	"github.com/ethereum-optimism/optimism/op-service/clock"
+
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/l1/stake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/upgrades"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/trouble"
 )
 
 const (
-	upgradesEvery   = time.Minute // a client that was restarted with another schedule is noticed soon
+	upgradesEvery   = time.Minute
+	returnEvery     = time.Second / 2 // while a client is away, so that its answers come before its next blocks
+	unfitEvery      = 5 * time.Second // while a chain is stopped. The client logs each question about conditions
 	upgradesTimeout = 10 * time.Second
 )
 
@@ -59,6 +65,22 @@ func (w *upgradeWatch) run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 		case <-time.After(upgradesEvery):
+		}
+	}
+}
+
+// askAgain follows the clients that have failed or do not fit, until ctx ends. One may return as another release, or with other flags.
+func (w *upgradeWatch) askAgain(ctx context.Context, id sequence.ChainID, status func() []chains.Status) {
+	for pause, failed := returnEvery, false; clock.SystemClock.SleepCtx(ctx, pause) == nil; {
+		all := status()
+		cause := all[slices.IndexFunc(all, func(c chains.Status) bool { return c.Chain == id })].Reason.Cause
+		if failed || cause == chains.EngineFault || cause == chains.Unfit {
+			w.compareClient(ctx, id, time.Now())
+		}
+		failed = cause == chains.EngineFault
+		pause = returnEvery
+		if cause == chains.Unfit {
+			pause = unfitEvery
 		}
 	}
 }
