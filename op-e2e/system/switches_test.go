@@ -168,7 +168,8 @@ func TestOnlyNamedBatchersThrottle(t *testing.T) {
 	o.start(batcherOf(chainA), fmt.Sprintf("op-batcher %s --l2-eth-rpc=%s/901 --rollup-rpc=%[2]s/901 --rpc.addr=127.0.0.1 --rpc.port=0 --max-channel-duration=1 "+
 		"--sub-safety-margin=4 --poll-interval=1s", o.senderFlags(must.Get(o.keys.Batcher(chainA))), proxy.URL))
 	o.until("its refusal", func() (bool, error) {
-		return strings.Contains(o.read("logs", batcherOf(chainA)), "may not throttle"), nil
+		_, err := o.try("grep -q 'may not throttle' logs/"+batcherOf(chainA), nil)
+		return true, err
 	})
 	o.isPosted(chainA, max(sent.BlockNumber.Uint64(), o.head(chainA).Number.Uint64()+1))
 }
