@@ -60,7 +60,9 @@ func TestInitRethInSet(t *testing.T) {
 	}
 	run(t, append([]string{"genesis", "--out", set, "--set", "ours", "--chains", "10,130"}, files...)...).ok(t)
 	run(t, append([]string{"init", "--dir", dirs[0], "--lightkdf", "--operators", set}, files...)...).ok(t)
-	require.Subset(t, rethArgs(t, dirs[0], "op-reth-130.sh"), []string{"--port=30304", "--trusted-peers=" + cards[1].Enodes[130]})
+	require.Subset(t, rethArgs(t, dirs[0], "op-reth-130.sh"), []string{
+		"--port=30304", "--trusted-peers=" + cards[1].Enodes[130], "--tx-propagation-policy=trusted", "--ws.api=admin,eth,net,web3,txpool,miner,debug",
+	})
 	key, err := crypto.HexToECDSA(content(t, dirs[0], "op-reth-130.nodekey")) // as strict as op-reth
 	require.NoError(t, err)
 	require.Equal(t, enode.PubkeyToIDV4(&key.PublicKey), enode.MustParseV4(cards[0].Enodes[130]).ID())
