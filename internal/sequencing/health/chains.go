@@ -14,9 +14,9 @@ import (
 
 // Block identifies a block of a chain. It is zero while it is not known.
 type Block struct {
-	Number    uint64      `json:"number"`
-	Hash      common.Hash `json:"hash"`
-	Timestamp uint64      `json:"timestamp"`
+	Number    uint64
+	Hash      common.Hash
+	Timestamp uint64
 }
 
 // Head returns a chain's unsafe head.

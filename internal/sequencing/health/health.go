@@ -45,7 +45,7 @@ const (
 	NodesSafeLag time.Duration = -1
 )
 
-// Problem explains something that is wrong, in a sentence. In JSON it is its text.
+// Problem explains something that is wrong, in a sentence.
 type Problem struct {
 	// Kind identifies the problem, and the chain or operator that has it. It stays the same while
 	// numbers in the text change.
@@ -53,16 +53,7 @@ type Problem struct {
 	Text string
 }
 
-// MarshalText implements encoding.TextMarshaler.
-func (p Problem) MarshalText() ([]byte, error) { return []byte(p.Text), nil }
-
-// UnmarshalText implements encoding.TextUnmarshaler.
-func (p *Problem) UnmarshalText(text []byte) error {
-	p.Kind, p.Text = string(text), string(text)
-	return nil
-}
-
-// Judge returns the node's problems, causes before their effects. The list is never nil.
+// Judge returns the node's problems, causes before their effects.
 func Judge(f Facts, l Limits) []Problem {
 	if l.SafeLag == NodesSafeLag {
 		l.SafeLag = DefaultSafeLag
@@ -70,7 +61,7 @@ func Judge(f Facts, l Limits) []Problem {
 			l.SafeLag = time.Duration(*seconds) * time.Second
 		}
 	}
-	j := &judge{Facts: f, limits: l, problems: []Problem{}}
+	j := &judge{Facts: f, limits: l}
 	j.faultProofs()
 	j.troubles()
 	j.protocol()

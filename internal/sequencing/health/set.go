@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 
@@ -21,8 +22,8 @@ func (j *judge) agreement() {
 	if !a.Running {
 		j.problem("", "consensus is not running at this operator")
 	}
-	q := NewQuorum(j.Set.Quorum)
-	if loss := q.Loss(); loss != "" {
+	q := j.Set.Quorum
+	if loss := Loss(q); loss != "" {
 		j.problem("quorum", "%s", loss)
 	} else if a.Syncing {
 		j.problem("", "this operator is syncing from its peers, and does not vote yet")
@@ -37,17 +38,17 @@ func (j *judge) agreement() {
 		if m.Address == a.Operator && a.Syncing {
 			continue // that this operator does not vote is a problem already
 		}
-		j.problem(m.Address, "%s", m.Absence())
+		j.problem(m.Address, "%s", Absence(m))
 	}
 	for _, op := range j.Set.Operators {
 		if op.Shortened && !missing[op.Address] && !j.hasOutdatedVoter() {
 			j.problem(op.Address, "operator %s missed its last turns: they are shortened until it has voted for a while", op.Name)
 		}
 	}
-	quiet := q.AgreedAt != nil && j.limits.Lag > 0 && j.Now.Sub(*q.AgreedAt) > j.limits.Lag
+	quiet := q.AgreedAt != nil && j.limits.Lag > 0 && j.Now.Sub(time.Unix(int64(*q.AgreedAt), 0)) > j.limits.Lag
 	if quiet && !q.Lost && !a.Syncing {
 		j.problem("", "consensus has stalled since %s, although enough operators vote: %d rounds have failed. Their logs say why (\"Turn is passed on\", \"Proposal is rejected\")",
-			At(q.AgreedAt), q.Round)
+			At(uint64(*q.AgreedAt)), q.Round)
 	}
 }
 

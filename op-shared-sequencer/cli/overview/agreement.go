@@ -1,7 +1,10 @@
 package overview
 
 import (
+	"time"
+
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/sequencing/health"
@@ -25,6 +28,27 @@ type Agreement struct {
 	Evidence   int            `json:"evidence"` // number of proofs that operators were dishonest
 	// Quorum is absent if the operator runs an earlier version.
 	Quorum *Quorum `json:"quorum,omitempty"`
+}
+
+// Quorum says who takes part, as far as the operator that was asked can hear.
+type Quorum struct {
+	Lost   bool   `json:"lost"`   // nothing is agreed on until some of the missing operators are back
+	Voting uint64 `json:"voting"` // power that takes part; more than two thirds of Power are needed
+	Power  uint64 `json:"power"`  // of all operators
+	Round  uint64 `json:"round"`  // how many leaders have failed at the present height
+	// AgreedAt is when the last height was agreed on. It is absent at genesis.
+	AgreedAt *time.Time `json:"agreedAt,omitempty"`
+	Missing  []Missing  `json:"missing"`
+}
+
+// Missing is an operator that does not take part.
+type Missing struct {
+	Name    string         `json:"name"`
+	Address common.Address `json:"address"`
+	Power   uint64         `json:"power"`
+	// Since is when it was last heard. It is absent if no message from it is known.
+	Since     *time.Time `json:"since,omitempty"`
+	Connected bool       `json:"connected"` // its node is connected but not voting
 }
 
 // Operator is a member of the set, with its counters over the last Agreement.Counted heights.
@@ -66,4 +90,49 @@ func (o *Overview) addAgreement(st *client.AgreementStatus, set *client.Operator
 }
 
 // NewQuorum converts the RPC's quorum. It returns nil if the RPC has an earlier version without one.
-func NewQuorum(q *client.Quorum) *Quorum { return health.NewQuorum(q) }
+func NewQuorum(q *client.Quorum) *Quorum {
+	if q == nil {
+		return nil
+	}
+	out := &Quorum{
+		Lost: q.Lost, Voting: uint64(q.Voting), Power: uint64(q.Power), Round: uint64(q.Round), AgreedAt: timeOf(q.AgreedAt), Missing: []Missing{},
+	}
+	for _, m := range q.Missing {
+		out.Missing = append(out.Missing, Missing{Name: m.Name, Address: m.Address, Power: uint64(m.Power), Since: timeOf(m.Since), Connected: m.Connected})
+	}
+	return out
+}
+
+func timeOf(seconds *hexutil.Uint64) *time.Time {
+	if seconds == nil {
+		return nil
+	}
+	t := time.Unix(int64(*seconds), 0).UTC()
+	return &t
+}
+
+func secondsOf(t *time.Time) *hexutil.Uint64 {
+	if t == nil {
+		return nil
+	}
+	return new(hexutil.Uint64(t.Unix()))
+}
+
+// Loss explains that the quorum is lost. It is empty if there is a quorum.
+func (q *Quorum) Loss() string {
+	if q == nil {
+		return ""
+	}
+	told := &client.Quorum{Lost: q.Lost, Voting: hexutil.Uint64(q.Voting), Power: hexutil.Uint64(q.Power), AgreedAt: secondsOf(q.AgreedAt)}
+	for _, m := range q.Missing {
+		told.Missing = append(told.Missing, m.told())
+	}
+	return health.Loss(told)
+}
+
+// Absence explains how an operator is missing.
+func (m *Missing) Absence() string { return health.Absence(m.told()) }
+
+func (m *Missing) told() client.MissingOperator {
+	return client.MissingOperator{Name: m.Name, Address: m.Address, Power: hexutil.Uint64(m.Power), Since: secondsOf(m.Since), Connected: m.Connected}
+}

@@ -98,19 +98,27 @@ type Chain struct {
 	Error string `json:"error,omitempty"`
 }
 
-// The types of package health, which says what is a problem.
-type (
-	// Limits are the ages above which a head is a problem. Zero switches a limit off.
-	Limits = health.Limits
-	// Problem explains something that is wrong, in a sentence. In JSON it is its text.
-	Problem = health.Problem
-	// Block identifies a block of a chain.
-	Block = health.Block
-	// Quorum says who takes part, as far as the operator that was asked can hear.
-	Quorum = health.Quorum
-	// Missing is an operator that does not take part.
-	Missing = health.Missing
-)
+// Block identifies a block of a chain.
+type Block struct {
+	Number    uint64      `json:"number"`
+	Hash      common.Hash `json:"hash"`
+	Timestamp uint64      `json:"timestamp"`
+}
+
+// Limits are the ages above which a head is a problem. Zero switches a limit off.
+type Limits health.Limits
+
+// Problem explains something that is wrong, in a sentence. In JSON it is its text.
+type Problem health.Problem
+
+// MarshalText implements encoding.TextMarshaler.
+func (p Problem) MarshalText() ([]byte, error) { return []byte(p.Text), nil }
+
+// UnmarshalText implements encoding.TextUnmarshaler.
+func (p *Problem) UnmarshalText(text []byte) error {
+	p.Kind, p.Text = string(text), string(text)
+	return nil
+}
 
 // Bundles counts the bundles that the operator knows.
 type Bundles struct {
@@ -164,7 +172,7 @@ func (t *Taker) Take(ctx context.Context) (*Overview, error) {
 	now := t.Now()
 	status, unconfided := t.confided(ctx, status)
 	o := &Overview{
-		Time: now.UTC(), Slot: uint64(status.Slot), Leads: status.Leader, Next: []Turn{},
+		Time: now.UTC(), Problems: []Problem{}, Slot: uint64(status.Slot), Leads: status.Leader, Next: []Turn{},
 		Chains: make([]Chain, len(status.Chains)), Failsafe: status.Failsafe, Troubles: []Trouble{}, Protocol: rules, Registry: registry, Ordering: status.Ordering,
 		FaultProofs: status.FaultProofs, DependencySets: status.DependencySets, Unchecked: status.Unchecked,
 		Bundles: Bundles{
@@ -194,7 +202,9 @@ func (t *Taker) Take(ctx context.Context) (*Overview, error) {
 		o.Chains[i].Outside = facts.Outside(&c)
 		facts.Heads[uint64(c.ChainID)] = heads[i]
 	}
-	o.Problems = health.Judge(facts, t.Limits)
+	for _, p := range health.Judge(facts, health.Limits(t.Limits)) {
+		o.Problems = append(o.Problems, Problem(p))
+	}
 	o.Healthy = len(o.Problems) == 0
 	o.nameUnchecked(t.Node != nil, unread)
 	return o, nil
@@ -239,9 +249,9 @@ func NewTurn(t client.Turn, names map[common.Address]string) Turn {
 
 func (t *Taker) chain(ctx context.Context, now time.Time, c client.ChainStatus) (Chain, health.Heads) {
 	out := Chain{
-		ChainID: uint64(c.ChainID), Ready: c.Ready, Reason: c.Reason, Warnings: c.Warnings, Notes: c.Notes, LastSlot: uint64(c.LastSlot), Unsafe: health.Head(&c),
+		ChainID: uint64(c.ChainID), Ready: c.Ready, Reason: c.Reason, Warnings: c.Warnings, Notes: c.Notes, LastSlot: uint64(c.LastSlot), Unsafe: Block(health.Head(&c)),
 	}
-	out.LagSeconds = int64(health.Age(out.Unsafe, now).Seconds())
+	out.LagSeconds = int64(health.Age(health.Head(&c), now).Seconds())
 	if t.Node == nil {
 		return out, health.Heads{}
 	}
@@ -251,7 +261,9 @@ func (t *Taker) chain(ctx context.Context, now time.Time, c client.ChainStatus) 
 		return out, health.Heads{Error: out.Error}
 	}
 	out.LocalSafe, out.CrossSafe, out.Finalized = block(s.LocalSafeL2), block(s.SafeL2), block(s.FinalizedL2)
-	return out, health.Heads{LocalSafe: s.LocalSafeL2, CrossSafe: s.SafeL2, Reading: s.CurrentL1, L1: s.HeadL1}
+	return out, health.Heads{
+		LocalSafe: health.Block(s.LocalSafeL2), CrossSafe: health.Block(s.SafeL2), Reading: health.Block(s.CurrentL1), L1: health.Block(s.HeadL1),
+	}
 }
 
 // block returns nil for the zero reference, which op-node reports just after its start.

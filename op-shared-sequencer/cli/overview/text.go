@@ -147,7 +147,7 @@ func (a *Agreement) votes(o *Operator) string {
 	if !o.Votes && a.Quorum != nil {
 		for _, m := range a.Quorum.Missing {
 			if m.Address == o.Address && m.Since != nil {
-				return "not since " + health.At(m.Since)
+				return "not since " + health.At(uint64(m.Since.Unix()))
 			}
 		}
 	}
