@@ -92,7 +92,7 @@ type observation struct {
 	silent   error   // the engine does not answer the call that brings them there
 	left     string  // why the reconciler could not bring them there
 	quorum   bool    // enough operators can build on the chain
-	unfit    string  // see Config.Unfit
+	unfit    string  // why the operator must not build or check its next block
 	failures bool    // it is on probation
 
 	unfollowed replacement
@@ -149,8 +149,8 @@ func (c *Chain) observe(d *Driver) observation {
 		state := d.snapshot()
 		o.driver = &state
 	}
-	if c.unfit != nil {
-		o.unfit = c.unfit(o.head.Time + c.Rollup.BlockTime)
+	if c.stop != nil {
+		o.unfit = c.stop.Building(o.head.Time + c.Rollup.BlockTime)
 	}
 	return o
 }
