@@ -278,8 +278,6 @@ func testStrangersAtAClient(t *testing.T, engines devnet.EngineMode, program str
 		require.NoError(t, err)
 		if engines == devnet.Process {
 			require.ErrorContains(t, trace(400), "the trace needs more than 256 MB of memory")
-			require.NoError(t, trace(31), "the most that fit")
-			require.ErrorContains(t, trace(32), "the trace needs more than 256 MB of memory")
 		} else {
 			require.ErrorContains(t, trace(400), "--shared-sequencer.rpc.trusted")
 		}
@@ -287,5 +285,9 @@ func testStrangersAtAClient(t *testing.T, engines devnet.EngineMode, program str
 		require.NoError(t, err)
 		t.Logf("the client's peak has risen by %d MB", (after-before)>>20)
 		require.Less(t, after-before, 256<<20)
+		if engines == devnet.Process { // their peak depends on when garbage is collected
+			require.NoError(t, trace(31), "the most that fit")
+			require.ErrorContains(t, trace(32), "the trace needs more than 256 MB of memory")
+		}
 	})
 }

@@ -32,14 +32,14 @@ import (
 // chain has block 1, and none of its states.
 type chain struct {
 	unbounded bool // its tracers
-	outage   error
-	txs      []eth.Data
-	receipts types.Receipts
-	sealedAt time.Time
-	err      error
-	hangs    bool
-	trace    *client.Frame
-	step     *sequence.Step // nil: the ledger has pruned it
+	outage    error
+	txs       []eth.Data
+	receipts  types.Receipts
+	sealedAt  time.Time
+	err       error
+	hangs     bool
+	trace     *client.Frame
+	step      *sequence.Step // nil: the ledger has pruned it
 }
 
 func (c *chain) Following(sequence.ChainID, common.Hash) (*ledger.Record, error) {

@@ -97,11 +97,13 @@ func TestTraceMemory(t *testing.T) {
 			[]string{`"tracer": "callTracer", "tracerConfig": {"withLog": true}`}},
 		"codes": {len(largeCodes), func(p *program.Program) { p.Op(vm.DUP1).Push(0x100).Op(vm.ADD, vm.BALANCE, vm.POP) }, largeCodes,
 			[]string{named("prestateTracer"), `"tracer": "prestateTracer", "tracerConfig": {"diffMode": true}`}},
-		"preimages": {1000, func(p *program.Program) { p.Op(vm.DUP1).Push(0).Op(vm.MSTORE).Push(64 << 10).Push(0).Op(vm.KECCAK256, vm.POP) }, nil,
+		"preimages": {1000, func(p *program.Program) {
+			p.Op(vm.DUP1).Push(0).Op(vm.MSTORE).Push(64<<10).Push(0).Op(vm.KECCAK256, vm.POP)
+		}, nil,
 			[]string{named("keccak256PreimageTracer"), named("erc7562Tracer")}},
 		"transient slots": {100_000, func(p *program.Program) { p.Op(vm.DUP1, vm.TLOAD, vm.POP) }, nil, []string{named("erc7562Tracer")}},
 		"steps":           {200_000, func(*program.Program) {}, nil, []string{`"disableStack": true`, `"limit": 9000000000`}},
-		"memory":          {1000, func(p *program.Program) { p.Push(16 << 10).Op(vm.MLOAD, vm.POP) }, nil, []string{`"enableMemory": true`}},
+		"memory":          {1000, func(p *program.Program) { p.Push(16<<10).Op(vm.MLOAD, vm.POP) }, nil, []string{`"enableMemory": true`}},
 		"storage":         {5000, func(p *program.Program) { p.Op(vm.DUP1, vm.SLOAD, vm.POP) }, nil, []string{`"disableStorage": false`}},
 	} {
 		for _, tracer := range c.tracers {
