@@ -141,7 +141,7 @@ func TestSharedSequencerFlags(t *testing.T) {
 		Enabled: true, Chains: []sequence.ChainID{130}, DataDir: dir, ExternalMessages: "finalized",
 		RPC:    config.RPC{ListenAddr: "0.0.0.0"},
 		Admin:  config.Admin{ListenAddr: "127.0.0.2", ListenPort: 7, JWT: eth.Bytes32([]byte(strings.Repeat("\x22", 32)))},
-		Status: config.RPC{ListenAddr: "127.0.0.3", ListenPort: 8}, Streams: config.RPC{ListenAddr: "127.0.0.4", ListenPort: 9}, RPCRate: 2.5, MaxBatchDelay: 0.25,
+		Status: config.RPC{ListenAddr: "127.0.0.3", ListenPort: 8}, Streams: config.RPC{ListenAddr: "127.0.0.4", ListenPort: 9}, RPCRate: 2.5, MaxBatchDelay: 0.25, MaxSafeLag: 10 * time.Minute,
 		Batcher: config.RPC{ListenAddr: "127.0.0.5", ListenPort: 10},
 		Gateway: map[sequence.ChainID]string{130: "http://127.0.0.1:6"},
 		Wallets: map[sequence.ChainID]string{130: "http://127.0.0.1:6"},

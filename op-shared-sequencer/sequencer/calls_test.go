@@ -49,7 +49,10 @@ func TestCallsPerSlot(t *testing.T) {
 		count.watch(w.a().engine)
 		perSlot := func() map[string]int {
 			out := map[string]int{}
-			for call, n := range count.take() {
+			calls := count.take()
+			require.LessOrEqual(t, calls["look"], 1, "the relayer's balance is read every 15 slots")
+			delete(calls, "look")
+			for call, n := range calls {
 				require.Zero(t, n%slots, "%s was called %d times in %d slots", call, n, slots)
 				out[call] = n / slots
 			}
