@@ -52,7 +52,7 @@ func whyLeaderless(c *chains.Status, agreement *cometbft.Status) string {
 	switch {
 	case !c.Member:
 		return "the chain has not joined this set of operators, or has left it"
-	case solo && c.Reason.Cause == chains.SwitchedOff: // in a set the others lead
+	case solo && (c.Reason.Cause == chains.SwitchedOff || c.Reason.Cause == chains.Unfit): // in a set the others lead
 		return "its only operator has stopped sequencing the chain"
 	case !solo && agreement.Operator != (common.Address{}) && agreement.Power == 0:
 		return "its operator has not joined the set, or was removed"

@@ -23,6 +23,7 @@ func TestWhoseTransactionsReachNoLeader(t *testing.T) {
 		"a solo operator":                {member(""), nil, false},
 		"a solo operator that starts":    {member(chains.Starting), nil, false},
 		"a solo operator that's stopped": {member(chains.SwitchedOff), nil, true},
+		"a solo operator that is unfit":  {member(chains.Unfit), nil, true},
 		"one stopped operator of a set":  {member(chains.SwitchedOff), operator, false},
 		"a set without a quorum":         {member(chains.FewOperators), operator, false},
 		"a chain that has left":          {chains.Status{}, operator, true},
