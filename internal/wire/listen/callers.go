@@ -4,18 +4,21 @@ import (
 	"net/http"
 	"net/netip"
 	"slices"
+	"strings"
 )
 
 // indirect are the headers that proxies and browsers add. Those call from the loopback on behalf of strangers.
 var indirect = []string{"Forwarded", "X-Forwarded-For", "X-Real-Ip", "Origin"}
 
+// Address is that of a request's peer, trusted or not. It is invalid, and in no range, if the request has not come by TCP.
+func Address(r *http.Request) netip.Addr {
+	peer, _ := netip.ParseAddrPort(strings.TrimPrefix(r.RemoteAddr, trustedPrefix))
+	return peer.Addr().Unmap().WithZone("")
+}
+
 // IsFrom says whether a request comes from one of the ranges, or from a program on this machine.
 func IsFrom(r *http.Request, ranges []netip.Prefix) bool {
-	peer, err := netip.ParseAddrPort(r.RemoteAddr)
-	if err != nil {
-		return false
-	}
-	address := peer.Addr().Unmap().WithZone("")
+	address := Address(r)
 	if slices.ContainsFunc(ranges, func(p netip.Prefix) bool { return p.Contains(address) }) {
 		return true
 	}
