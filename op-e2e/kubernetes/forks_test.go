@@ -46,7 +46,7 @@ func TestGethHasTheForkTimesOfOpNode(t *testing.T) {
 	w.found([]*release{own, listed})
 
 	require.Equal(t, new(later), own.gethOf("901").OverrideOptimismInterop)
-	require.Equal(t, new(uint64(upgrades.Never)), own.gethOf("902").OverrideOptimismInterop)
+	require.Equal(t, new(upgrades.Never), own.gethOf("902").OverrideOptimismInterop)
 
 	require.Nil(t, listed.gethOf("11155420").OverrideOptimismInterop, "op-geth has the registry's times built in")
 	for _, id := range []uint64{11155420, 1301} {

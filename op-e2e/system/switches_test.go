@@ -64,8 +64,8 @@ func (o solo) crash() {
 	o.runNode("")
 }
 
-func (o solo) admin(chain uint64, call string) string {
-	return o.run(fmt.Sprintf("op-shared-sequencer admin --dir op %d %s", chain, call), nil)
+func (o solo) admin(chain uint64, call string) {
+	o.run(fmt.Sprintf("op-shared-sequencer admin --dir op %d %s", chain, call), nil)
 }
 
 // user has ether from the genesis on.

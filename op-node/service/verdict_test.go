@@ -22,14 +22,21 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/overview"
 )
 
-func bodyOf(t *testing.T) func(*http.Response, error) string {
-	return func(r *http.Response, err error) string {
-		require.NoError(t, err)
-		defer r.Body.Close()
-		body, err := io.ReadAll(r.Body)
-		require.NoError(t, err)
-		return string(body)
+// bodyOf posts a request, or gets the page if it is empty.
+func bodyOf(t *testing.T, url, request string) string {
+	method := http.MethodPost
+	if request == "" {
+		method = http.MethodGet
 	}
+	sent, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(request))
+	require.NoError(t, err)
+	sent.Header.Set("Content-Type", "application/json")
+	answer, err := http.DefaultClient.Do(sent)
+	require.NoError(t, err)
+	defer answer.Body.Close()
+	body, err := io.ReadAll(answer.Body)
+	require.NoError(t, err)
+	return string(body)
 }
 
 // No chain of this node is ready, and a false root could win. All callers are local, as they are behind a proxy.
@@ -48,14 +55,14 @@ func TestWhoHearsWhatIsWrong(t *testing.T) {
 	}
 	s.proofs.latest.Note(found, time.Now())
 
-	public := bodyOf(t)(http.Post(s.SharedSequencerURL(), "application/json", strings.NewReader(`{"jsonrpc":"2.0","id":1,"method":"sharedseq_status"}`)))
+	public := bodyOf(t, s.SharedSequencerURL(), `{"jsonrpc":"2.0","id":1,"method":"sharedseq_status"}`)
 	require.Contains(t, public, onL1)
 	require.NotRegexp(t, secret+`|"(history|anchor|sets|clients)"`, public)
 	require.Contains(t, public, `"unready":`)
 
 	var page string
 	wait.Until(t, func() bool {
-		page = bodyOf(t)(http.Get(s.StatusPageURL() + "/api/snapshot"))
+		page = bodyOf(t, s.StatusPageURL()+"/api/snapshot", "")
 		return strings.Contains(page, onL1)
 	})
 	require.Regexp(t, `"problems":\[.*chain 901 is not sequenced`, page)
