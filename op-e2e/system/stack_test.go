@@ -272,7 +272,7 @@ func (m *machine) reports(finding string) (failed error) {
 func (m *machine) resume(chain uint64) {
 	m.t.Helper()
 	m.until("the chain to be resumed", func() (bool, error) {
-		_, err := m.try(m.steps[stepResume], m.vars(chain))
+		_, err := m.try(m.steps[stepResume], m.vars(chain).with("OP_SHARED_SEQUENCER_NODE_RPC", m.nodeURL()))
 		return true, err
 	})
 }
