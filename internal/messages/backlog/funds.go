@@ -44,7 +44,8 @@ func (s *source) watchFunds(ctx context.Context) {
 		return
 	}
 	text := ""
-	if (lacked != nil || s.cfg.Policy.Plain() || s.needsRelayer()) && s.Status().Member {
+	balanceMatters := lacked != nil || s.cfg.Policy.Plain() || s.needsRelayer()
+	if balanceMatters && s.Status().Member {
 		ctx, cancel := context.WithTimeout(ctx, callTime)
 		defer cancel()
 		looked, err := s.Engine.Look(ctx, []engine.Sent{{Sender: s.cfg.Relayer}})
