@@ -14,6 +14,7 @@ import (
 	"github.com/ethereum/go-ethereum/rlp"
 	"github.com/stretchr/testify/require"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/gossip"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/credit"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/intake"
@@ -168,12 +169,16 @@ func FuzzMeasure(f *testing.F) {
 		data, _ := rlp.EncodeToBytes(&measured{Measure: fees.Measure{Txs: make([]fees.Measured, txs)}})
 		f.Add(data)
 	}
+	f.Add(append([]byte{gossip.SketchFormat}, make([]byte, common.HashLength+1)...))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		if m := new(measured); attached(testPool(901)).OnMeasure(data) == nil {
-			require.NoError(t, rlp.DecodeBytes(data, m))
-			work := m.Measure.Work(common.Big1, func(sequence.ChainID) (fees.Prices, *big.Int) { return fees.Prices{BaseFee: common.Big1}, common.Big1 })
-			require.Len(t, fees.Price(work, nil).Parts, len(m.Measure.Chains()))
+		taken := attached(testPool(901)).OnMeasure(data) == nil
+		if !taken || gossip.KindOfMeasure(data) == gossip.Sketch { // a sketch has no price
+			return
 		}
+		m := new(measured)
+		require.NoError(t, rlp.DecodeBytes(data, m))
+		work := m.Measure.Work(common.Big1, func(sequence.ChainID) (fees.Prices, *big.Int) { return fees.Prices{BaseFee: common.Big1}, common.Big1 })
+		require.Len(t, fees.Price(work, nil).Parts, len(m.Measure.Chains()))
 	})
 }
 
