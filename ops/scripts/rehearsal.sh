@@ -194,13 +194,23 @@ feed_batchers() {
   done
 }
 
-migrate() { # takes the chains that our op-node then has
+take_over() { # takes the chains that our op-node then has
   step 'With the client that the chain has:0'
   step_until 'With the client that the chain has:1'
   step 'With the client that the chain has:2'
   stop "batcher-$CHAIN" "old-$CHAIN"
   step_start first 'With the client that the chain has:3'
   feed_batchers "$@"
+}
+
+migrate() {
+  take_over "$@"
+  step_until 'With the client that the chain has:4'
+}
+
+migrate_again() {
+  take_over "$@"
+  step 'Roll back:3'
   step_until 'With the client that the chain has:4'
 }
 
@@ -346,7 +356,7 @@ step 'Set up our op-node:0'
 step 'Set up our op-node:1'
 migrate 901
 roll_back
-migrate 901
+migrate_again 901
 
 choose_chain 902
 step 'A second chain joins:0'
