@@ -20,9 +20,6 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 )
 
-// Addresses of predeploys that upstream's release no longer names.
-var superchainTokenBridge = common.HexToAddress("0x4200000000000000000000000000000000000028")
-
 // Gas limits that are enough for what the calls do.
 const (
 	gasSend     = 500_000
@@ -71,9 +68,10 @@ func SendETH(chain, nonce uint64, to common.Address, dest uint64, wei *big.Int) 
 
 // SendTokenV2 sends ERC-7802 tokens to an account of another chain, by a message of TokenBridge.
 func SendTokenV2(chain, nonce uint64, token, to common.Address, dest uint64, amount *big.Int) Tx {
-	tx := SendToken(chain, nonce, token, to, dest, amount)
-	tx.To = intent.TokenBridge
-	return tx
+	return Tx{
+		Chain: chain, Nonce: nonce, Gas: gasSend, To: intent.TokenBridge,
+		Data: call("sendERC20", token, to, amount, new(big.Int).SetUint64(dest)),
+	}
 }
 
 // MoveToken is SendTokenV2 by a synchronous call.
@@ -81,14 +79,6 @@ func MoveToken(chain, nonce uint64, token, to common.Address, dest uint64, amoun
 	tx := SendTokenV2(chain, nonce, token, to, dest, amount)
 	tx.Data = call("transferERC20", token, to, amount, new(big.Int).SetUint64(dest))
 	return tx
-}
-
-// SendToken is SendTokenV2 through SuperchainTokenBridge, which only devnets have.
-func SendToken(chain, nonce uint64, token, to common.Address, dest uint64, amount *big.Int) Tx {
-	return Tx{
-		Chain: chain, Nonce: nonce, Gas: gasSend, To: superchainTokenBridge,
-		Data: call("sendERC20", token, to, amount, new(big.Int).SetUint64(dest)),
-	}
 }
 
 // MintToken makes tokens of the test token.

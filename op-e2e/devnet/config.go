@@ -86,8 +86,6 @@ type Config struct {
 	GenesisAge time.Duration
 	// LeanGenesis gives a new Dir a genesis without most of the unused predeploy proxies, with which engines start sooner.
 	LeanGenesis bool
-	// NoLegacyBridge gives a new Dir a genesis without SuperchainTokenBridge, which real chains do not have.
-	NoLegacyBridge bool
 	// BaseFee is the one with which the rollups of a new Dir begin, in wei. 0: 1 gwei.
 	BaseFee uint64
 

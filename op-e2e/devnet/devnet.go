@@ -145,7 +145,7 @@ func (d *Devnet) prepare(ctx context.Context) error {
 		gc.Chains[i].BlockTime = d.cfg.blockTime(gc.Chains[i].ID)
 		gc.Chains[i].Kind = d.cfg.Kinds[gc.Chains[i].ID]
 	}
-	gc.MessageExpiry, gc.Lean, gc.NoLegacyBridge = d.cfg.MessageExpiry, d.cfg.LeanGenesis, d.cfg.NoLegacyBridge
+	gc.MessageExpiry, gc.Lean = d.cfg.MessageExpiry, d.cfg.LeanGenesis
 	gc.Karst, gc.Lagoon = uint64(d.cfg.KarstIn/time.Second), uint64(d.cfg.LagoonIn/time.Second)
 	gc.CacheDir = filepath.Join(filepath.Dir(filepath.Dir(artifacts)), "genesis")
 	gc.Sets = d.cfg.Sets

@@ -26,9 +26,9 @@ type Endpoints struct {
 	StatusPage      string                    `json:"statusPage,omitempty"`
 	Metrics         string                    `json:"metrics,omitempty"` // of op-node
 	Chains          map[uint64]ChainEndpoints `json:"chains"`
-	TestToken       common.Address            `json:"testToken"` // ERC-7802, on every L2
+	TestToken       common.Address            `json:"testToken"` // on every L2
 	Operators       []OperatorEndpoints       `json:"operators,omitempty"`
-	// TestTokenV2 moves through TokenBridge, and TestToken through SuperchainTokenBridge.
+	// TestTokenV2 moves through TokenBridge, and TestToken stays on its chain.
 	TestTokenV2 common.Address `json:"testTokenV2,omitzero"`
 }
 

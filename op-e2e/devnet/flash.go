@@ -18,20 +18,14 @@ import (
 type FlashDesk struct {
 	Lender, Trader common.Address
 
-	m        *Market
-	chains   [2]uint64
-	trader   abi.ABI
-	deposits common.Address // the contract that has them
+	m      *Market
+	chains [2]uint64
+	trader abi.ABI
 }
 
 // OpenFlashDesk creates the contracts for an owner, and gives the lender of the first chain its funds. maker pays.
 func (m *Market) OpenFlashDesk(ctx context.Context, maker Account, owner common.Address, chains [2]uint64, funds *big.Int) (*FlashDesk, error) {
-	f := &FlashDesk{m: m, chains: chains, deposits: intent.Entry}
-	ids := [2]*big.Int{new(big.Int).SetUint64(chains[0]), new(big.Int).SetUint64(chains[1])}
-	hosts, reach := chains[:1], any(ids[1])
-	if m.version == "" { // the first router's trader has a twin
-		hosts, reach, f.deposits = chains[:], ids, intent.Router
-	}
+	f := &FlashDesk{m: m, chains: chains}
 	b := m.d.patientBundle()
 	add := func(name string, args ...any) (common.Address, abi.ABI, error) {
 		contract, err := m.d.artifact(name)
@@ -40,16 +34,14 @@ func (m *Market) OpenFlashDesk(ctx context.Context, maker Account, owner common.
 		}
 		packed, err := contract.ABI.Pack("", args...)
 		code := slices.Concat([]byte(contract.Bytecode.Object), packed)
-		for _, id := range hosts {
-			b.Tx(maker, create(id, common.Hash{}, code))
-		}
+		b.Tx(maker, create(chains[0], common.Hash{}, code))
 		return created(common.Hash{}, code), contract.ABI, err
 	}
 	var err error
 	if f.Lender, _, err = add("FlashLender", owner, m.Quote); err != nil {
 		return nil, err
 	}
-	if f.Trader, f.trader, err = add("FlashTrader"+m.version, owner, f.Lender, m.Pool, m.Quote, reach); err != nil {
+	if f.Trader, f.trader, err = add("FlashTraderV2", owner, f.Lender, m.Pool, m.Quote, new(big.Int).SetUint64(chains[1])); err != nil {
 		return nil, err
 	}
 	if _, err := b.Tx(maker, MintToken(chains[0], 0, m.Quote, f.Lender, funds)).Execute(ctx); err != nil {
@@ -105,7 +97,7 @@ func (f *FlashDesk) Holdings(ctx context.Context, owner common.Address) (map[str
 				out[fmt.Sprintf("%s of the %s on %d", what, who, chain)] = balance.String()
 			}
 		}
-		deposit, err := f.m.d.Client(chain).StorageAt(ctx, f.deposits, intent.DepositSlot(owner), nil)
+		deposit, err := f.m.d.Client(chain).StorageAt(ctx, intent.Entry, intent.DepositSlot(owner), nil)
 		if err != nil {
 			return nil, fmt.Errorf("deposit of %s on chain %d: %w", owner, chain, err)
 		}

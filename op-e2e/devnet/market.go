@@ -35,8 +35,7 @@ type Market struct {
 	Pool  common.Address
 
 	d         *Devnet
-	baseFirst bool   // the order of the tokens in the pool
-	version   string // what its contracts' names end with
+	baseFirst bool // the order of the tokens in the pool
 	pool      abi.ABI
 }
 
@@ -46,21 +45,12 @@ type Liquidity struct{ Base, Quote *big.Int }
 // OpenMarketV2 creates new tokens and pools, and fills the pools, in one bundle. maker pays.
 // Its tokens move through TokenBridge, and its flash desks use the second router.
 func (d *Devnet) OpenMarketV2(ctx context.Context, maker Account, pools map[uint64]Liquidity) (*Market, error) {
-	return d.openMarket(ctx, "V2", maker, pools)
-}
-
-// OpenMarket is OpenMarketV2 for the first router and SuperchainTokenBridge, which only devnets have.
-func (d *Devnet) OpenMarket(ctx context.Context, maker Account, pools map[uint64]Liquidity) (*Market, error) {
-	return d.openMarket(ctx, "", maker, pools)
-}
-
-func (d *Devnet) openMarket(ctx context.Context, version string, maker Account, pools map[uint64]Liquidity) (*Market, error) {
 	// The maker's nonce makes every market another one.
 	nonce, err := d.Nonce(ctx, d.chains[0], maker.Address)
 	if err != nil {
 		return nil, err
 	}
-	m, txs, err := d.planMarket(version, maker.Address, nonce, pools)
+	m, txs, err := d.planMarket(maker.Address, nonce, pools)
 	if err != nil {
 		return nil, err
 	}
@@ -76,15 +66,15 @@ func (d *Devnet) openMarket(ctx context.Context, version string, maker Account, 
 
 // PlanMarket returns a market like OpenMarketV2's, and the transactions with which maker opens it. It needs no operator.
 func (d *Devnet) PlanMarket(maker common.Address, pools map[uint64]Liquidity) (*Market, []Tx, error) {
-	return d.planMarket("V2", maker, 0, pools)
+	return d.planMarket(maker, 0, pools)
 }
 
-func (d *Devnet) planMarket(version string, maker common.Address, nonce uint64, pools map[uint64]Liquidity) (*Market, []Tx, error) {
-	token, err := d.artifact("InteropTestToken" + version)
+func (d *Devnet) planMarket(maker common.Address, nonce uint64, pools map[uint64]Liquidity) (*Market, []Tx, error) {
+	token, err := d.artifact("InteropTestTokenV2")
 	if err != nil {
 		return nil, nil, err
 	}
-	pool, err := d.artifact("SwapPool" + version)
+	pool, err := d.artifact("SwapPoolV2")
 	if err != nil {
 		return nil, nil, err
 	}
@@ -92,7 +82,7 @@ func (d *Devnet) planMarket(version string, maker common.Address, nonce uint64, 
 	salt := func(contract byte) common.Hash {
 		return crypto.Keccak256Hash(maker[:], binary.BigEndian.AppendUint64(nil, nonce), []byte{contract})
 	}
-	m := &Market{d: d, version: version, pool: pool.ABI}
+	m := &Market{d: d, pool: pool.ABI}
 	m.Base, m.Quote = created(salt(0), token.Bytecode.Object), created(salt(1), token.Bytecode.Object)
 	first, second := m.Base, m.Quote
 	m.baseFirst = bytes.Compare(first[:], second[:]) < 0

@@ -1,8 +1,8 @@
 // Package genesis makes everything a development set of interop rollups starts from: the L1 genesis with the OP Stack's
 // contracts deployed, one L2 genesis and rollup config per chain, the dependency set, and the keys of all roles.
 //
-// op-deployer's pipeline does the work, on the contracts `make contracts` builds. Added to it are SuperchainTokenBridge,
-// ERC-7802 test tokens (internal/dev/alloc), and the contracts of synchronous calls. Equal configs give equal results, byte for byte.
+// op-deployer's pipeline does the work, on the contracts `make contracts` builds. Added to it are
+// test tokens (internal/dev/alloc), and the contracts of synchronous calls. Equal configs give equal results, byte for byte.
 package genesis
 
 import (
@@ -56,8 +56,6 @@ type Config struct {
 	// Lean leaves out most of the proxies that upstream keeps for predeploys to come. They are most of a genesis, which
 	// each engine has to read and store.
 	Lean bool
-	// NoLegacyBridge leaves out SuperchainTokenBridge, so that the predeploys are those of a real chain with Lagoon.
-	NoLegacyBridge bool
 	// BaseFee is that of the rollups' first blocks, in wei. 0: upstream's, of 1 gwei.
 	BaseFee uint64
 

@@ -5,7 +5,6 @@ import (
 	"math/big"
 	"testing"
 
-	opgenesis "github.com/ethereum-optimism/optimism/op-chain-ops/genesis"
 	"github.com/ethereum-optimism/optimism/op-core/interop/messages"
 	"github.com/ethereum-optimism/optimism/op-core/predeploys"
 	"github.com/ethereum-optimism/optimism/op-node/rollup/derive"
@@ -25,7 +24,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	devalloc "github.com/op-shared-sequencer/op-shared-sequencer/internal/dev/alloc"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/dev/legacybridge"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 )
 
@@ -138,28 +136,20 @@ func contractABI(t *testing.T, name string) *abi.ABI {
 // A token and ETH leave 901 and arrive on 902, through the genesis's contracts.
 func TestInteropContracts(t *testing.T) {
 	t.Parallel()
-	cfg := DevConfig(testArtifacts(t), testTime)
-	out := buildShared(t, cfg)
-	t.Run("SuperchainTokenBridge", func(t *testing.T) { bridges(t, out, SuperchainTokenBridgeAddr, out.TestToken) })
-
-	cfg.NoLegacyBridge = true
-	lagoon := buildShared(t, cfg)
-	for _, l2 := range lagoon.L2 {
-		require.Equal(t, l2.Alloc[common.HexToAddress("0x420000000000000000000000000000000000007f")], l2.Alloc[SuperchainTokenBridgeAddr], "an unused proxy")
-		require.NotContains(t, l2.Alloc, legacybridge.Implementation)
+	out := buildShared(t, DevConfig(testArtifacts(t), testTime))
+	unusedProxy, legacyBridge := common.HexToAddress("0x420000000000000000000000000000000000007f"), common.HexToAddress("0x4200000000000000000000000000000000000028")
+	for _, l2 := range out.L2 {
+		require.Equal(t, l2.Alloc[unusedProxy], l2.Alloc[legacyBridge], "real chains have no SuperchainTokenBridge")
 		delete(l2.Alloc, intent.RouterV2) // messages do not need it
 	}
-	t.Run("TokenBridge", func(t *testing.T) { bridges(t, lagoon, intent.TokenBridge, lagoon.TestTokenV2) })
-}
-
-func bridges(t *testing.T, out *Output, bridgeAddr, tokenAddr common.Address) {
+	bridgeAddr, tokenAddr := intent.TokenBridge, out.TestTokenV2
 	keys, err := DevKeys()
 	require.NoError(t, err)
 	user, err := keys.User(0)
 	require.NoError(t, err)
 	sender := crypto.PubkeyToAddress(user.PublicKey)
 	recipient := common.HexToAddress("0xbeef00000000000000000000000000000000beef")
-	token, bridge := contractABI(t, "InteropTestToken"), contractABI(t, "SuperchainTokenBridge") // ours have their ABIs
+	token, bridge := contractABI(t, "InteropTestTokenV2"), contractABI(t, "TokenBridge")
 	messenger, inbox := contractABI(t, "L2ToL2CrossDomainMessenger"), contractABI(t, "CrossL2Inbox")
 	ethBridge := contractABI(t, "SuperchainETHBridge")
 
@@ -205,8 +195,7 @@ func bridges(t *testing.T, out *Output, bridgeAddr, tokenAddr common.Address) {
 	require.EqualValues(t, 77, to.state().GetBalance(recipient).Uint64())
 }
 
-// Upstream's genesis has no SuperchainTokenBridge. When it gets one again, or the predeploy's proxy changes, install must
-// say so and not write over it.
+// Install writes over no account of upstream's genesis.
 func TestInstallRefuses(t *testing.T) {
 	t.Parallel()
 	e, err := devalloc.ReadExtras(testArtifacts(t))
@@ -215,22 +204,10 @@ func TestInstallRefuses(t *testing.T) {
 		Chains: []ChainConfig{{ID: 901, BlockTime: 1}, {ID: 902, BlockTime: 1}}})
 	require.NoError(t, err)
 	alloc := st.Chains[0].Allocs.Data.Accounts
-	require.ErrorContains(t, e.Install(alloc), "SuperchainTokenBridge of its own", "it is installed already")
-
-	proxy := alloc[SuperchainTokenBridgeAddr]
-	delete(alloc, SuperchainTokenBridgeAddr)
-	require.ErrorContains(t, e.Install(alloc), "not a predeploy proxy")
-	for slot := range proxy.Storage {
-		if slot != opgenesis.AdminSlot {
-			delete(proxy.Storage, slot)
-		}
-	}
-	alloc[SuperchainTokenBridgeAddr] = proxy
-	require.ErrorContains(t, e.Install(alloc), "is in use")
-	delete(alloc, legacybridge.Implementation)
-	legacy, v2 := e.Tokens()
-	for _, token := range []common.Address{legacy, v2} {
-		require.ErrorContains(t, e.Install(alloc), token.String())
+	local, bridged := e.Tokens()
+	for _, token := range []common.Address{local, bridged} {
+		require.ErrorContains(t, e.Install(alloc), token.String()+" is in use")
+		delete(alloc, local)
 		delete(alloc, token)
 	}
 	require.NoError(t, e.Install(alloc))

@@ -51,11 +51,11 @@ func TestFaults(t *testing.T) {
 	part("L1Hangs", l1.hangs)
 }
 
-// TestRealChains has an operator whose chains are as real ones: their block times differ, and they have no bridge for tokens.
+// TestRealChains has an operator whose chains are as real ones: their block times differ.
 func TestRealChains(t *testing.T) {
 	admin := config.Admin{ListenAddr: "127.0.0.1", ListenPort: freePort(t), JWT: eth.Bytes32{5}}
 	part := share(t, func(c *devnet.Config) {
-		c.BlockTimes, c.NoLegacyBridge, c.P2P = map[uint64]uint64{chainB: pace.Seconds(2)}, true, true
+		c.BlockTimes, c.P2P = map[uint64]uint64{chainB: pace.Seconds(2)}, true
 		withAdmin(c, admin)
 	}).part
 	part("GossipKeyRotation", gossipKeyRotation)

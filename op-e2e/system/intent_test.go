@@ -7,7 +7,6 @@ import (
 	"math/big"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -89,8 +88,10 @@ func (s *scenario) sendIntent(in *intent.Intent) common.Hash {
 // synchronousCalls: one intent reads B, trades there with a flash loan of A, and sends ether there.
 // Its blocks become cross-safe.
 func synchronousCalls(s *scenario) {
-	u, friend, loan := s.signer(), s.fresh().Address, ether(50)
-	m, err := s.OpenMarket(s.ctx, s.user(0), map[uint64]devnet.Liquidity{
+	u, friend, loan := signer{Account: s.fresh()}, s.fresh().Address, ether(50)
+	s.executes(s.NewBundle().Tx(s.user(0), devnet.Transfer(chainA, 0, u.Address, ether(3))))
+	require.NoError(s.t, s.EnableIntents(s.ctx, chainA, u.Account, ether(1)))
+	m, err := s.OpenMarketV2(s.ctx, s.user(0), map[uint64]devnet.Liquidity{
 		chainA: {Base: ether(1000), Quote: ether(1000)},
 		chainB: {Base: ether(1000), Quote: ether(2000)},
 	})
@@ -106,7 +107,6 @@ func synchronousCalls(s *scenario) {
 	require.Zero(s.t, code)
 	require.Equal(s.t, common.BigToHash(profit).Hex()+"\n", out, "a view reads the other chain")
 
-	s.t.Run("callers are authenticated", func(t *testing.T) { strangersRefused(s.in(t), desk, u) })
 	s.t.Run("a loss leaves no trace", func(t *testing.T) { losingTrade(s.in(t), desk, u) })
 
 	st := s.intentByHand(u, expect, desk.Trade(loan, profit), devnet.Transfer(chainB, 0, friend, ether(1)).Call())
@@ -118,30 +118,14 @@ func synchronousCalls(s *scenario) {
 	require.Equal(s.t, new(big.Int).Add(ether(1000), lenderFee).String(), holdings["quote of the lender on 901"])
 	require.Equal(s.t, new(big.Int).Sub(ether(2000), proceeds).String(), holdings["quote of the pool on 902"])
 	require.Equal(s.t, ether(1), s.wei(chainB, friend))
-	require.Equal(s.t, []string{"0 STATICCALL 902", "0 CALL 902", "1 TRANSFER 901", "0 CALL 902"}, s.callTree(st))
-	s.t.Run("the second router's call tree", func(t *testing.T) { secondCallTree(s.in(t)) })
+	require.Equal(s.t, []string{
+		"0 STATICCALL 902",                       // the quote
+		"0 CALL 902", "0 CALL 902", "0 CALL 902", // the tokens, their approval and the sale
+		"0 CALL 902", "1 CALL 901", // the proceeds
+		"0 CALL 902", // the ether
+	}, s.callTree(st))
 	s.awaitCrossSafe(txs[0].Timestamp)
 	require.Equal(s.t, txs, s.whole(st), "op-supernode has kept its blocks")
-}
-
-// strangersRefused: the trader obeys its owner, its lender and its twin, each on the chain where it expects them.
-func strangersRefused(s *scenario, desk *devnet.FlashDesk, owner signer) {
-	unauthorized := crypto.Keccak256([]byte("Unauthorized(uint256,address)"))[:4]
-	for name, c := range map[string]struct {
-		user common.Address
-		call intent.Call
-	}{
-		"a stranger trades":                 {s.fresh().Address, desk.Trade(ether(1), common.Big0)},
-		"the owner trades from afar":        {owner.Address, desk.Call(chainB, "trade", ether(1), common.Big0)},
-		"the owner poses as the twin":       {owner.Address, desk.Call(chainB, "sell", common.Big0)},
-		"the owner poses as the lender":     {owner.Address, desk.Call(chainA, "onFlashLoan", desk.Trader, desk.Trader, common.Big0, common.Big0, []byte{})},
-		"the twin's address, on this chain": {desk.Trader, desk.Call(chainA, "sell", common.Big0)},
-	} {
-		_, err := s.sequencer().PrepareIntent(s.ctx, &intent.Intent{User: c.user, Chains: []uint64{chainA}, Calls: []intent.Call{c.call}})
-		var reverted *client.Reverted
-		require.ErrorAs(s.t, err, &reverted, name)
-		require.True(s.t, strings.HasPrefix(string(reverted.Data), string(unauthorized)), "%s: %v", name, err)
-	}
 }
 
 // losingTrade: the sale on B succeeds, and A then reverts.
@@ -149,11 +133,13 @@ func losingTrade(s *scenario, desk *devnet.FlashDesk, u signer) {
 	before, err := desk.Holdings(s.ctx, u.Address)
 	require.NoError(s.t, err)
 	in := s.sign(u, desk.Trade(ether(900), common.Big0))
+	in.Version = 2
+	require.NoError(s.t, in.Sign(u.Key))
 	file, err := json.Marshal(in)
 	require.NoError(s.t, err)
 	out, code := s.cli(string(file), "intent", "simulate", "--rpc", s.SharedSequencerURL())
 	require.Equal(s.t, commands.ExitFailed, code)
-	require.Contains(s.t, out, "chain 902: CALL "+desk.Trader.Hex())
+	require.Contains(s.t, out, "chain 902: CALL "+intent.TokenBridge.Hex())
 	require.Contains(s.t, out, "chain 901: reverted: FlashTrader: too little profit")
 
 	st := s.awaitBundle(s.sendIntent(in))
@@ -171,7 +157,7 @@ func (s *scenario) intentByHand(u signer, calls ...intent.Call) *rpc.BundleStatu
 	s.t.Helper()
 	key, url := filepath.Join(s.t.TempDir(), "key"), s.SharedSequencerURL()
 	require.NoError(s.t, os.WriteFile(key, []byte(hexutil.Encode(crypto.FromECDSA(u.Key))), 0o600))
-	file, err := json.Marshal(map[string]any{"user": u.Address, "calls": calls})
+	file, err := json.Marshal(map[string]any{"version": "0x2", "user": u.Address, "calls": calls})
 	require.NoError(s.t, err)
 	out, code := s.cli(string(file), "intent", "simulate", "--rpc", url)
 	require.Zero(s.t, code, out)
@@ -189,18 +175,6 @@ func (s *scenario) intentByHand(u signer, calls ...intent.Call) *rpc.BundleStatu
 	s.t.Log(out)
 	require.Contains(s.t, out, "intent of "+u.Address.Hex())
 	return st
-}
-
-func secondCallTree(s *scenario) {
-	u, token := s.fresh(), s.Genesis().TestToken
-	s.executes(s.NewBundle().Tx(s.user(0), devnet.Transfer(chainA, 0, u.Address, ether(2))))
-	require.NoError(s.t, s.EnableIntents(s.ctx, chainA, u, ether(1)))
-	mint := func(chain uint64) intent.Call {
-		return devnet.MintToken(chain, 0, token, u.Address, common.Big1).Call()
-	}
-	in, err := s.SignIntentV2(s.ctx, u, mint(chainA), intent.Call{ChainID: chainB, To: token, Data: crypto.Keccak256([]byte("decimals()"))[:4]}, mint(chainB))
-	require.NoError(s.t, err)
-	require.Equal(s.t, []string{"0 CALL 902", "0 CALL 902"}, s.callTree(s.awaitBundle(s.sendIntent(in))))
 }
 
 // callTree checks that both carriers of an intent lead to its calls, and returns those between chains.

@@ -76,7 +76,8 @@ func tokenBridge(s *scenario) {
 
 	forged := call("L2ToL2CrossDomainMessenger", predeploys.L2toL2CrossDomainMessengerAddr, "sendMessage", bigInt(chainB), intent.TokenBridge, mint.Data)
 	require.Contains(t, s.refuses(s.NewBundle().Tx(user, forged).Relay(chainB)).Reason, "Unauthorized()")
-	legacy := devnet.SendToken(chainA, 0, s.Genesis().TestToken, friend, chainB, one)
+	legacy := devnet.SendTokenV2(chainA, 0, s.Genesis().TestToken, friend, chainB, one)
+	legacy.To = common.HexToAddress("0x4200000000000000000000000000000000000028") // SuperchainTokenBridge
 	require.Contains(t, s.refuses(s.NewBundle().Tx(user, legacy)).Reason, "implementation not initialized")
 	// Without its bracket a transfer reverts, and so burns nothing.
 	require.Contains(t, s.refuses(s.NewBundle().Tx(user, devnet.MoveToken(chainA, 0, token, friend, chainB, one))).Reason, "revert")

@@ -115,7 +115,7 @@ build_typescript() {
 # start_devnet sets urls: the operator's, and those of two chains.
 start_devnet() {
   local file=$work/devnet/endpoints.json deadline=$((SECONDS + 300 * ${TEST_PACE:-1}))
-  bin/devnet up --free-ports --no-legacy-bridge --l2.block-time "${TEST_PACE:-1}" --l1.block-time $((2 * ${TEST_PACE:-1})) --for $((15 * ${TEST_PACE:-1}))m --datadir "$work/devnet" >"$work/devnet.log" 2>&1 &
+  bin/devnet up --free-ports --l2.block-time "${TEST_PACE:-1}" --l1.block-time $((2 * ${TEST_PACE:-1})) --for $((15 * ${TEST_PACE:-1}))m --datadir "$work/devnet" >"$work/devnet.log" 2>&1 &
   until [ -s "$file" ]; do
     kill -0 $! 2>/dev/null && [ $SECONDS -lt $deadline ] || fail "the devnet did not start: $(tail "$work/devnet.log")"
     sleep 0.2

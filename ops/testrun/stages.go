@@ -209,7 +209,7 @@ func e2eStage(tests []test, suffix string) stage {
 func demoStage(operators int) stage {
 	s := stage{
 		name: fmt.Sprint("demo/", operators), tier: more, wide: operators > 1, needs: "build/contracts", after: "build/go",
-		command: fmt.Sprintf("make -s -o upstream demo OPERATORS=%d ARGS='--no-legacy-bridge --l2.block-time=%d --l1.block-time=%d --report=build/test/demo-%[1]d.json'",
+		command: fmt.Sprintf("make -s -o upstream demo OPERATORS=%d ARGS='--l2.block-time=%d --l1.block-time=%d --report=build/test/demo-%[1]d.json'",
 			operators, pace.Seconds(1), pace.Seconds(2)),
 	}
 	if operators > 1 {

@@ -53,7 +53,7 @@ function untilIndexed(client) {
 
 /** A chain with the real predeploys from before Lagoon, and our routers. */
 async function startDevnet() {
-  const flags = ['--lagoon-in=1h', '--no-legacy-bridge', '--free-ports', `--datadir=${join(dir, 'devnet')}`]
+  const flags = ['--lagoon-in=1h', '--free-ports', `--datadir=${join(dir, 'devnet')}`]
   const times = [`--for=${15 * pace}m`, `--l2.block-time=${pace}`, `--l1.block-time=${2 * pace}`] // it ends even if this process is killed
   const endpoints = await start('../../bin/devnet', ['up', ...flags, ...times], /^all endpoints as JSON: (.+)/)
   const url = JSON.parse(readFileSync(endpoints)).chains[902].rpc

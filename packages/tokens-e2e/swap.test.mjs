@@ -6,7 +6,7 @@ import { startDev } from '@op-shared-sequencer/sdk/dev'
 import { concat, encodeDeployData, erc20Abi, getContract, getCreate2Address, maxUint256, parseAbi, parseEther, zeroHash } from 'viem'
 
 const { APP_ORIGIN, MARKET_ORIGIN, USDC, HOLDER, UNISWAP, SHAREDSEQ_DEV } = process.env
-const dev = await startDev({ fork: [APP_ORIGIN, MARKET_ORIGIN], legacyBridge: false, program: SHAREDSEQ_DEV })
+const dev = await startDev({ fork: [APP_ORIGIN, MARKET_ORIGIN], program: SHAREDSEQ_DEV })
 after(dev.stop)
 
 const [app, market] = dev.forks

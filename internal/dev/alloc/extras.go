@@ -3,7 +3,6 @@ package alloc
 import (
 	"bytes"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"path/filepath"
 
@@ -14,27 +13,21 @@ import (
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/crypto"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/dev/legacybridge"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/syncrouter"
 )
 
 // CodeNamespace is what the addresses of all predeploys' implementations begin with.
-var CodeNamespace = legacybridge.Implementation[:18]
+var CodeNamespace = common.FromHex("0xc0d3c0d3c0d3c0d3c0d3c0d3c0d3c0d3c0d3")
 
 // Extras are the contracts that are in every L2 genesis beside upstream's.
 type Extras struct {
-	tokenBridge []byte // runtime code
-	token       testToken
-	tokenV2     testToken
-	Router      *syncrouter.InitCode
+	token   testToken
+	tokenV2 testToken
+	Router  *syncrouter.InitCode
 }
 
 // ReadExtras takes them from a directory of forge artifacts.
 func ReadExtras(artifacts string) (*Extras, error) {
-	bridge, err := ReadArtifact(artifacts, "SuperchainTokenBridge")
-	if err != nil {
-		return nil, err
-	}
 	token, err := readToken(artifacts, "InteropTestToken")
 	if err != nil {
 		return nil, err
@@ -48,15 +41,14 @@ func ReadExtras(artifacts string) (*Extras, error) {
 		return nil, fmt.Errorf("genesis: the router of synchronous calls is not usable, run `make contracts`: %w", err)
 	}
 	return &Extras{
-		Router:      router,
-		tokenBridge: bridge.DeployedBytecode.Object,
-		token:       token,
-		tokenV2:     tokenV2,
+		Router:  router,
+		token:   token,
+		tokenV2: tokenV2,
 	}, nil
 }
 
-// Tokens returns the addresses of the test tokens for SuperchainTokenBridge and for TokenBridge.
-func (e *Extras) Tokens() (legacy, v2 common.Address) { return e.token.addr, e.tokenV2.addr }
+// Tokens returns the addresses of the test tokens: one that stays on its chain, and one that TokenBridge moves.
+func (e *Extras) Tokens() (local, bridged common.Address) { return e.token.addr, e.tokenV2.addr }
 
 type testToken struct {
 	code []byte // runtime code
@@ -87,30 +79,12 @@ func ReadArtifact(dir, contract string) (*foundry.Artifact, error) {
 	return a, nil
 }
 
-// Install puts SuperchainTokenBridge behind the proxy that every predeploy address has, as upstream's L2Genesis does with
-// its predeploys: code and EIP-1967 admin at the code namespace address, implementation slot in the proxy, whose admin
-// stays. The test tokens are put to their addresses without a proxy. They have no state: anyone can mint.
+// Install puts the test tokens at their addresses. They have no state: anyone can mint.
 func (e *Extras) Install(alloc types.GenesisAlloc) error {
-	proxy, ok := alloc[legacybridge.Address]
-	admin := common.BytesToHash(predeploys.ProxyAdminAddr[:])
-	if !ok || len(proxy.Code) == 0 || proxy.Storage[opgenesis.AdminSlot] != admin {
-		return fmt.Errorf("%s is not a predeploy proxy in upstream's genesis", legacybridge.Address)
-	}
-	if proxy.Storage[opgenesis.ImplementationSlot] != (common.Hash{}) {
-		return errors.New("upstream's genesis has a SuperchainTokenBridge of its own: do not install another")
-	}
-	for _, addr := range []common.Address{legacybridge.Implementation, e.token.addr, e.tokenV2.addr} {
-		if _, ok := alloc[addr]; ok {
-			return fmt.Errorf("%s is in use in upstream's genesis", addr)
-		}
-	}
-	proxy.Storage[opgenesis.ImplementationSlot] = common.BytesToHash(legacybridge.Implementation[:])
-	alloc[legacybridge.Implementation] = types.Account{
-		Code:    e.tokenBridge,
-		Balance: common.Big0,
-		Storage: map[common.Hash]common.Hash{opgenesis.AdminSlot: admin},
-	}
 	for _, token := range []testToken{e.token, e.tokenV2} {
+		if _, ok := alloc[token.addr]; ok {
+			return fmt.Errorf("%s is in use in upstream's genesis", token.addr)
+		}
 		alloc[token.addr] = types.Account{Code: token.code, Balance: common.Big0, Nonce: 1}
 	}
 	return nil

@@ -15,7 +15,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/dev/devtest"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/dev/legacybridge"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 )
 
@@ -128,7 +127,6 @@ func (f *forks) tools() {
 	require.Equal(f, "0x", f.a.Do("eth_getCode", firstUser, "latest"), "an unlocked account has no delegation")
 	require.Equal(f, "0x1", f.a.Do("eth_getTransactionCount", firstUser, "latest"), "but it has its nonce")
 	require.Equal(f, f.A.Do("eth_getBalance", common.Address{}, f.A.pinned.Number), f.a.Do("eth_getBalance", common.Address{}, "latest"), "our genesis has one wei there")
-	require.Equal(f, "0x", f.a.Do("eth_getCode", legacybridge.Implementation, "latest"))
 	require.ErrorContains(f, f.a.Try("eth_getProof", store.Address, []any{}, "latest"), "is a fork")
 }
 

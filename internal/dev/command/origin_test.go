@@ -156,7 +156,7 @@ func (o *origin) at(number hexutil.Uint64) string { return fmt.Sprintf("%s@%d", 
 type startChain func(t testing.TB, id, number, timestamp uint64) *devtest.Client
 
 func ourChain(t testing.TB, id, number, timestamp uint64) *devtest.Client {
-	c := start(t, fmt.Sprint("--chains=", id), fmt.Sprint("--timestamp=", timestamp-number), "--no-legacy-bridge").a
+	c := start(t, fmt.Sprint("--chains=", id), fmt.Sprint("--timestamp=", timestamp-number)).a
 	c.Do("anvil_setBlockTimestampInterval", 1)
 	c.Do("anvil_mine", number)
 	c.Do("anvil_setCode", intent.RouterV2, "0x")

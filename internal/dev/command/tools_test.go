@@ -1,13 +1,13 @@
 package command
 
 import (
-	"strings"
 	"testing"
 
+	"github.com/ethereum/go-ethereum/common"
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/dev/devtest"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/dev/legacybridge"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/syncrouter"
 )
 
 func TestClientVersionIsThatOfANetworkForTests(t *testing.T) {
@@ -50,29 +50,21 @@ func TestAccountsWithoutABlock(t *testing.T) {
 	}
 }
 
-func TestLegacyBridge(t *testing.T) {
-	version := devtest.Call(legacybridge.Address, devtest.Encode("version()"))
-	bridge := func(r *running) devtest.Tx {
-		r.a.Write(devtest.Call(r.TestToken, devtest.Encode("mint(address,uint256)", firstUser, 5)))
-		return devtest.Call(legacybridge.Address, devtest.Encode("sendERC20(address,address,uint256,uint256)", r.TestToken, whale, 5, 902))
+func TestNoLegacyBridge(t *testing.T) {
+	bridge := common.HexToAddress("0x4200000000000000000000000000000000000028")
+	code := common.HexToAddress("0xc0D3C0d3C0d3C0D3c0d3C0d3c0D3C0d3c0d30028")
+	version := devtest.Call(bridge, devtest.Encode("version()"))
+	usual, old := start(t), start(t, "--no-legacy-bridge")
+	for _, r := range []*running{usual, old} {
+		require.ErrorContains(t, r.b.Try("eth_call", version), "implementation not initialized")
 	}
-	without := start(t, "--no-legacy-bridge")
-	require.ErrorContains(t, without.b.Try("eth_call", version), "implementation not initialized")
-	require.ErrorContains(t, without.a.Try("eth_call", bridge(without).With("from", firstUser)), "implementation not initialized")
 
-	usual := start(t)
-	usual.b.Do("eth_call", version)
-	send := bridge(usual)
-	require.Empty(t, usual.failures.take())
-	usual.a.Write(send)
-	usual.a.Write(bridge(usual))
-	printed := usual.failures.take()
-	require.Contains(t, printed, "warning: a transaction on chain 901 has used SuperchainTokenBridge")
-	require.Equal(t, 1, strings.Count(printed, "\n"))
-
-	dumped := usual.a.Do("anvil_dumpState")
-	without.a.Do("anvil_loadState", dumped)
-	require.ErrorContains(t, without.b.Try("eth_call", version), "implementation not initialized", "a dump does not bring it")
-	usual.a.Do("anvil_loadState", dumped)
-	usual.b.Do("eth_call", version)
+	// A dump of v0.1.6 has code behind that proxy.
+	old.b.Do("anvil_setCode", code, "0x00")
+	old.b.Do("anvil_setStorageAt", bridge, syncrouter.ImplementationSlot, common.BytesToHash(code[:]))
+	old.b.Do("eth_call", version)
+	old.b.Write(devtest.Call(old.TestToken, devtest.Encode("mint(address,uint256)", whale, 5)))
+	usual.a.Do("anvil_loadState", old.a.Do("anvil_dumpState"))
+	require.Equal(t, word(5), devtest.Ask[common.Hash](usual.b, "eth_call", devtest.Call(old.TestToken, devtest.Encode("balanceOf(address)", whale))))
+	require.ErrorContains(t, usual.b.Try("eth_call", version), "implementation not initialized", "a dump does not bring it")
 }

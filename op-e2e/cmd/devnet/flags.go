@@ -46,7 +46,7 @@ var (
 	karstInFlag     = &cli.DurationFlag{Name: "karst-in", EnvVars: env("KARST_IN"), Usage: "How long after the genesis Karst becomes active, before a --lagoon-in. 0: the rollups have it from the start."}
 	lagoonInFlag    = &cli.DurationFlag{Name: "lagoon-in", EnvVars: env("LAGOON_IN"), Usage: "How long after the genesis Lagoon becomes active, and with it messages between rollups. 0: the rollups have it from the start."}
 	leanGenesisFlag = &cli.BoolFlag{Name: "lean-genesis", EnvVars: env("LEAN_GENESIS"), Usage: "Leave the unused predeploy proxies from 0x42…0080 on out of a new genesis: the devnet starts sooner."}
-	noLegacyFlag    = &cli.BoolFlag{Name: "no-legacy-bridge", EnvVars: env("NO_LEGACY_BRIDGE"), Usage: "Leave SuperchainTokenBridge out of a new genesis, so that it has only the predeploys of real chains."}
+	noLegacyFlag    = &cli.BoolFlag{Name: "no-legacy-bridge", EnvVars: env("NO_LEGACY_BRIDGE"), Hidden: true} // scripts ask for what always holds
 	operatorsFlag   = &cli.IntFlag{Name: "operators", EnvVars: env("OPERATORS"), Value: 1, Usage: "How many operators agree on the slots; 1 is alone."}
 	separateFlag    = &cli.BoolFlag{Name: "separate", EnvVars: env("SEPARATE"), Usage: "Run each operator in a process of its own."}
 	subblocksFlag   = &cli.IntFlag{Name: "subblocks", EnvVars: env("SUBBLOCKS"), Usage: "In how many parts a slot is agreed on. 0: op-node's default."}
@@ -117,7 +117,6 @@ func baseConfig(c *cli.Context) (devnet.Config, *os.File, error) {
 	cfg.Dir, cfg.Artifacts = c.String(dataDirFlag.Name), c.String(artifactsFlag.Name)
 	cfg.L1BlockTime, cfg.L2BlockTime = c.Uint64(l1BlockTimeFlag.Name), c.Uint64(l2BlockTimeFlag.Name)
 	cfg.KarstIn, cfg.LagoonIn = c.Duration(karstInFlag.Name), c.Duration(lagoonInFlag.Name)
-	cfg.NoLegacyBridge = c.Bool(noLegacyFlag.Name)
 	cfg.Operators, cfg.Separate, cfg.Subblocks = c.Int(operatorsFlag.Name), c.Bool(separateFlag.Name), c.Int(subblocksFlag.Name)
 	if cfg.Operators == 0 { // which means 1 in a Config
 		return fail(fmt.Errorf("--%s: 0: expected 1 or more", operatorsFlag.Name))

@@ -178,7 +178,7 @@ func printEndpoints(w io.Writer, d *devnet.Devnet, logFile string, noBatcher boo
 		row("TokenBridge", intent.TokenBridge.Hex())
 		row("its ERC-7802 token, open mint", e.TestTokenV2.Hex())
 	}
-	row("the legacy bridge's token", e.TestToken.Hex())
+	row("a local token, open mint", e.TestToken.Hex())
 	row("chains' files, gossip keys", d.GenesisDir())
 	fmt.Fprintln(w, "\nfunded keys, on L1 and every rollup; everybody knows them")
 	account := func(key *ecdsa.PrivateKey, note string) {

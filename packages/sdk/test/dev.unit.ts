@@ -20,6 +20,10 @@ function script(commands: string): string {
 const ready = `echo '${JSON.stringify({ url: 'http://127.0.0.1:0', chains: [], accounts: [] })}'`
 const quiet = () => {}
 
+test('the legacy bridge cannot be asked for', async () => {
+  await assert.rejects(startDev({ program: script(ready), legacyBridge: true as never }), /legacyBridge is true.*TokenBridge/)
+})
+
 test('options become flags, and later lines are passed on', async () => {
   const lines: string[] = []
   const dev = await startDev({
@@ -39,7 +43,7 @@ test('options become flags, and later lines are passed on', async () => {
   await dev.stop()
   assert.deepEqual(lines.sort(), [
     'stderr: reverted',
-    'stdout: --json --exit-with-stdin --port=0 --chains=1,2 --fork=https://a.example/key --fork=wss://b.example@7 --no-legacy-bridge --no-mining --block-time=2 --no-relay --timestamp=5 --load-state=state --abi=a --abi=b',
+    'stdout: --json --exit-with-stdin --port=0 --chains=1,2 --fork=https://a.example/key --fork=wss://b.example@7 --no-mining --block-time=2 --no-relay --timestamp=5 --load-state=state --abi=a --abi=b',
   ])
 })
 

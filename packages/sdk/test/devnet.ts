@@ -26,7 +26,7 @@ export async function startDevnet(...flags: string[]): Promise<Devnet> {
   const dir = mkdtempSync(join(tmpdir(), 'sdk-devnet-'))
   // It ends by itself if this process is killed.
   const times = [`--for=${30 * pace}m`, `--l2.block-time=${pace}`, `--l1.block-time=${2 * pace}`]
-  const child = spawn(binary, ['up', '--free-ports', '--lean-genesis', '--no-legacy-bridge', ...times, '--subblocks', '5', '--datadir', dir, ...flags], { cwd: repository, stdio: ['ignore', 'pipe', 'pipe'] })
+  const child = spawn(binary, ['up', '--free-ports', '--lean-genesis', ...times, '--subblocks', '5', '--datadir', dir, ...flags], { cwd: repository, stdio: ['ignore', 'pipe', 'pipe'] })
   let stdout = ''
   child.stdout.on('data', (data) => {
     stdout += data

@@ -4,7 +4,7 @@ import { startDev } from '@op-shared-sequencer/sdk/dev'
 import { network } from 'hardhat'
 import { parseEther } from 'viem'
 
-const dev = await startDev({ legacyBridge: false })
+const dev = await startDev()
 after(dev.stop)
 
 const a = await network.create({ network: 'dev', override: { url: dev.chains[901].url } })

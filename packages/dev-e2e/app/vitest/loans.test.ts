@@ -5,7 +5,7 @@ import Lender from '../artifacts/contracts/Loans.sol/Lender.json' with { type: '
 import Vault from '../artifacts/contracts/Loans.sol/Vault.json' with { type: 'json' }
 import { deploy } from './deploy.js'
 
-const dev = await startDev({ legacyBridge: false })
+const dev = await startDev()
 afterAll(dev.stop)
 
 const { 901: a, 902: b } = dev.chains

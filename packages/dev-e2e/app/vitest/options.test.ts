@@ -10,7 +10,7 @@ import { expect, expectTypeOf, onTestFinished, test } from 'vitest'
 
 const friend = '0x2222222222222222222222222222222222222222'
 const legacyBridge = { address: '0x4200000000000000000000000000000000000028', abi: parseAbi(['function sendERC20(address, address, uint256, uint256) returns (bytes32)']) } as const
-const tokenAbi = parseAbi(['function mint(address, uint256)', 'function balanceOf(address) view returns (uint256)'])
+const tokenAbi = parseAbi(['function mint(address, uint256)'])
 
 /** Starts a network for this test, and collects what it prints. */
 async function start(options: DevOptions) {
@@ -26,22 +26,13 @@ async function sendByLegacyBridge(dev: DevNetwork<number>) {
   await walletClient.writeContract({ ...legacyBridge, functionName: 'sendERC20', args: [dev.testToken, friend, 3n, 902n] })
 }
 
-test('by default the legacy bridge works, and its first use prints a warning', async () => {
-  const { dev, lines } = await start({})
-  await sendByLegacyBridge(dev)
-  await sendByLegacyBridge(dev)
-  expect(await dev.chains[902].publicClient.readContract({ address: dev.testToken, abi: tokenAbi, functionName: 'balanceOf', args: [friend] })).toBe(6n)
-  await dev.stop() // all its output has then arrived
-  expect(lines.filter((line) => line.includes('--no-legacy-bridge'))).toHaveLength(1)
-})
-
-test('without the legacy bridge its token cannot cross, as on a real chain', async () => {
-  const { dev } = await start({ legacyBridge: false })
+test.each([{}, { legacyBridge: false } as const])('with %o, a token cannot cross by the legacy bridge, as on a real chain', async (options) => {
+  const { dev } = await start(options)
   await expect(sendByLegacyBridge(dev)).rejects.toThrow('Proxy: implementation not initialized')
 })
 
 test('forks come in the order of their origins, with their IDs and states', async () => {
-  const { dev: origins } = await start({ chains: [10, 8453], legacyBridge: false })
+  const { dev: origins } = await start({ chains: [10, 8453] })
   const { 10: first, 8453: second } = origins.chains
   for (const value of [1n, 2n]) await second.walletClient.sendTransaction({ to: friend, value })
 
@@ -57,7 +48,7 @@ test('forks come in the order of their origins, with their IDs and states', asyn
 })
 
 test("no error and no output holds the key in an origin's URL", async () => {
-  const { dev: origin } = await start({ chains: [10], legacyBridge: false })
+  const { dev: origin } = await start({ chains: [10] })
   // A provider that refuses a request often quotes its path.
   let refuses = false
   const provider = createServer(async (request, response) => {

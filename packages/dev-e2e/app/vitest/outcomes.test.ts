@@ -6,7 +6,7 @@ import Shop from '../artifacts/contracts/Outcomes.sol/Shop.json' with { type: 'j
 import Stock from '../artifacts/contracts/Outcomes.sol/Stock.json' with { type: 'json' }
 import { deploy } from './deploy.js'
 
-const dev = await startDev({ legacyBridge: false, onOutput() {} })
+const dev = await startDev({ onOutput() {} })
 afterAll(dev.stop)
 
 const { 901: a, 902: b } = dev.chains

@@ -7,7 +7,7 @@ import Market from '../artifacts/contracts/Pitfalls.sol/Market.json' with { type
 import Stranger from '../artifacts/contracts/Pitfalls.sol/Stranger.json' with { type: 'json' }
 import { deploy } from './deploy.js'
 
-const dev = await startDev({ legacyBridge: false, onOutput() {} })
+const dev = await startDev({ onOutput() {} })
 afterAll(dev.stop)
 
 const { 901: a, 902: b } = dev.chains

@@ -5,7 +5,7 @@ import { createPublicClient, encodeFunctionData, parseAbi, parseEther, webSocket
 import { afterAll, describe, expect, test } from 'vitest'
 
 // It starts in the past, so that its time is first behind this machine's, and then ahead.
-const dev = await startDev({ legacyBridge: false, timestamp: Math.floor(Date.now() / 1000) - 86_400 })
+const dev = await startDev({ timestamp: Math.floor(Date.now() / 1000) - 86_400 })
 afterAll(dev.stop)
 
 const { sequencer } = dev

@@ -12,7 +12,7 @@ import { startDev } from '@op-shared-sequencer/sdk/dev'
 import { encodeAbiParameters, keccak256, parseAbiParameters, parseEventLogs } from 'viem'
 import { afterAll, expect, test } from 'vitest'
 
-const dev = await startDev({ legacyBridge: false, relay: false, onOutput() {} })
+const dev = await startDev({ relay: false, onOutput() {} })
 afterAll(dev.stop)
 
 const { 901: a, 902: b } = dev.chains

@@ -26,8 +26,8 @@ export type DevOptions<id extends number = number> = ProgramOptions & {
   chains?: readonly id[] | undefined
   /** Live chains to go on from, each as `<url>` or `<url>@<block>`. A fork has its origin's chain ID. */
   fork?: readonly string[] | undefined
-  /** With false, the chains lack upstream's former SuperchainTokenBridge, as real chains do. */
-  legacyBridge?: boolean | undefined
+  /** @deprecated The chains always lack upstream's former SuperchainTokenBridge, as real chains do. */
+  legacyBridge?: false | undefined
   /** By default it takes a free one. */
   port?: number | undefined
   /** With false, transactions wait until the test mines. */
@@ -74,7 +74,7 @@ export type DevNetwork<id extends number = 901 | 902> = {
   forks: readonly DevFork[]
   /** anvil's accounts, which are funded and unlocked on every chain. */
   accounts: Ten<PrivateKeyAccount>
-  /** A token that anyone can mint, and that upstream's former SuperchainTokenBridge moves. Without that bridge it cannot cross. */
+  /** A token that anyone can mint, and that no bridge moves. */
   testToken: Address
   /** A token that anyone can mint, and that TokenBridge moves. */
   testTokenV2: Address
@@ -125,12 +125,12 @@ function flagsOf(options: DevOptions): string[] {
   if (unknown) throw new DevNetworkError(`startDev has no option ${unknown}.`)
   for (const [name, list] of Object.entries({ chains, abi }))
     if (list !== undefined && !Array.isArray(list)) throw new DevNetworkError(`${name} is ${list}: expected an array.`)
+  if (legacyBridge) throw new DevNetworkError('legacyBridge is true, but that bridge is gone: remove the option, and move tokens with TokenBridge, such as testTokenV2.')
   checkOrigins(fork)
 
   const flags = [`--port=${port}`]
   if (chains !== undefined) flags.push(`--chains=${chains.join(',')}`)
   for (const origin of fork) flags.push(`--fork=${origin}`)
-  if (legacyBridge === false) flags.push('--no-legacy-bridge')
   if (mining === false) flags.push('--no-mining')
   if (blockTime !== undefined) flags.push(`--block-time=${blockTime}`)
   if (relay === false) flags.push('--no-relay')

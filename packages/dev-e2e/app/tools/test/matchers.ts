@@ -11,7 +11,7 @@ import { expect, use } from 'chai'
 use(balanceMatchers)
 // #endregion
 
-const dev = await startDev({ chains: [901, 902, 903], legacyBridge: false, onOutput() {} })
+const dev = await startDev({ chains: [901, 902, 903], onOutput() {} })
 after(dev.stop)
 
 const connect = (url: string) => network.create({ network: 'dev', override: { url } })
@@ -97,10 +97,10 @@ test('an older transaction', async () => {
 })
 
 test('forks, whose block numbers differ', async (t) => {
-  const origin = await startDev({ chains: [7], legacyBridge: false })
+  const origin = await startDev({ chains: [7] })
   t.after(origin.stop)
   await origin.chains[7].testClient.mine({ blocks: 9 })
-  const forked = await startDev({ fork: [origin.chains[7].url], chains: [8], legacyBridge: false })
+  const forked = await startDev({ fork: [origin.chains[7].url], chains: [8] })
   t.after(forked.stop)
   const [fork, empty] = [await connect(forked.forks[0].url), await connect(forked.chains[8].url)]
   const tillOnFork = await fork.ethers.deployContract('Till')

@@ -8,7 +8,7 @@ import { JsonRpcProvider } from 'ethers'
 use(balanceMatchers)
 
 test("without Hardhat's plugins, a chain of matchers loses no verdict", async (t) => {
-  const dev = await startDev({ legacyBridge: false })
+  const dev = await startDev()
   t.after(dev.stop)
   const provider = new JsonRpcProvider(dev.chains[901].url)
   t.after(() => provider.destroy())

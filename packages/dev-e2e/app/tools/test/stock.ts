@@ -5,7 +5,7 @@ import { startDev } from '@op-shared-sequencer/sdk/dev'
 import { expect } from 'chai'
 import { network } from 'hardhat'
 
-const dev = await startDev({ legacyBridge: false })
+const dev = await startDev()
 after(dev.stop)
 
 const { ethers, networkHelpers, provider } = await network.create({ network: 'dev', override: { url: dev.chains[901].url } })

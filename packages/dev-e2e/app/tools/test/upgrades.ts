@@ -4,7 +4,7 @@ import { startDev } from '@op-shared-sequencer/sdk/dev'
 import { upgrades } from '@openzeppelin/hardhat-upgrades'
 import hre from 'hardhat'
 
-const dev = await startDev({ legacyBridge: false })
+const dev = await startDev()
 after(dev.stop)
 
 const connection = await hre.network.create({ network: 'dev', override: { url: dev.chains[901].url } })
