@@ -69,8 +69,11 @@ const forkHint = "This call goes to another chain, which a trace of one chain ca
 // router calls that address, and reverts with a bare selector. The code logs what to do instead.
 func (n *Node) getCode(r *request) (any, error) {
 	var account common.Address
-	if !r.has(0) || json.Unmarshal(r.params[0], &account) != nil || account != synccall.Want {
+	if !r.has(0) || json.Unmarshal(r.params[0], &account) != nil {
 		return n.pass(r)
+	}
+	if account != synccall.Want {
+		return n.codeOf(account, r)
 	}
 	data := calltree.ErrorData(forkHint)
 	copy(data, crypto.Keccak256([]byte("log(string)"))[:4])

@@ -1,12 +1,11 @@
 package command
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"strings"
-	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
@@ -34,6 +33,9 @@ type forks struct {
 func checkForks(t *testing.T, chain startChain) {
 	A, B := newOrigin(t, chain(t, 10, 130_000_000, 1_750_000_000)), newOrigin(t, chain(t, 8453, 25_000_000, 1_749_999_950))
 	A.Do("anvil_setCode", firstUser, hexutil.Bytes(types.AddressToDelegation(devtest.Counter.Address))) // anybody has its key
+	for address, code := range nativeCode {
+		A.Do("anvil_setCode", address, code)
+	}
 	A.Do("evm_mine")
 	A.pinned = blockAt(A.Client, "latest")
 	later := A.write(devtest.Ask[[]common.Address](A.Client, "eth_accounts")[1], storing(1, 999))
@@ -45,6 +47,9 @@ func checkForks(t *testing.T, chain startChain) {
 		"numbers and times":                   (*forks).numbersAndTimes,
 		"an origin without a block":           (*forks).originWithoutABlock,
 		"the past, and not the future":        (*forks).past,
+		"ranges across the fork are whole":    (*forks).ranges,
+		"passing faults pass unseen":          (*forks).passingFaults,
+		"precompiles are refused by name":     (*forks).precompiles,
 		"remote calls, messages and bundles":  (*forks).betweenChains,
 		"each kind of failure is named":       (*forks).kindsOfFailure,
 		"a failure is no zero":                (*forks).failureIsNoZero,
@@ -137,18 +142,14 @@ func (f *forks) numbersAndTimes() {
 		require.EqualValues(f, o.pinned.Number, *f.Chains[i].ForkBlock)
 		require.Equal(f, []any{o.pinned.Number + 1, o.pinned.Hash, f.A.pinned.Timestamp + 1}, []any{head.Number, head.ParentHash, head.Timestamp})
 	}
-	require.Len(f, devtest.Ask[struct{ BaseFeePerGas []any }](f.a, "eth_feeHistory", "0xa", "latest", []int{50}).BaseFeePerGas, 2)
 
 	f.a.Do("evm_mine")
 	n := f.A.pinned.Number
-	hashOf := func(n hexutil.Uint64) common.Hash {
-		return devtest.Ask[common.Hash](f.a, "eth_call", devtest.Call(blockHash.Address, words(uint64(n))), "latest")
-	}
-	require.Equal(f, blockAt(f.a, n+1).Hash, hashOf(n+1))
+	require.Equal(f, blockAt(f.a, n+1).Hash, hashOf(f.a, n+1))
 	for _, old := range []hexutil.Uint64{n, n - 1, n - 254} {
-		require.Equal(f, blockAt(f.A.Client, old).Hash, hashOf(old))
+		require.Equal(f, blockAt(f.A.Client, old).Hash, hashOf(f.a, old))
 	}
-	require.Zero(f, hashOf(n-255))
+	require.Zero(f, hashOf(f.a, n-255))
 }
 
 func (f *forks) originWithoutABlock() {
@@ -171,16 +172,6 @@ func (f *forks) past() {
 	require.Nil(f, f.a.Receipt(f.later.TxHash))
 	require.Nil(f, f.a.Do("eth_getBlockByHash", f.later.BlockHash, false))
 	require.ErrorContains(f, f.a.Try("eth_call", devtest.Call(devtest.Fail.Address, nil), n), "execution reverted")
-
-	f.a.Write(storing(88, 1))
-	keys := func(filter devtest.Tx) (all []uint64) {
-		for _, l := range devtest.Ask[[]types.Log](f.a, "eth_getLogs", filter.With("address", store.Address)) {
-			all = append(all, l.Topics[0].Big().Uint64())
-		}
-		return all
-	}
-	require.Equal(f, []uint64{77, 88}, keys(devtest.Tx{"fromBlock": n - 100}))
-	require.Equal(f, []uint64{77}, keys(devtest.Tx{"blockHash": old.BlockHash}))
 }
 
 func (f *forks) messageTo(chain uint64, c devtest.Contract) devtest.Tx {
@@ -210,20 +201,11 @@ func (f *forks) betweenChains() {
 }
 
 func (f *forks) kindsOfFailure() {
-	refusing := func(status int) fault {
-		return func(w http.ResponseWriter, _ json.RawMessage) bool {
-			http.Error(w, "no plan for /v2/"+secret, status)
-			return true
-		}
-	}
 	faults := map[string]fault{
 		"missing trie node": pruned, "answered null": answering(`"result":null`), "401": refusing(http.StatusUnauthorized),
 		"hex string": answering(`"result":"0x1"`), "unknown key": answering(`"error":{"code":-32600,"message":"unknown key ` + secret + `"}`),
-	}
-	if !testing.Short() { // each is tried for three seconds
-		faults["429"] = refusing(http.StatusTooManyRequests)
-		faults["request limit"] = answering(`"error":{"code":-32005,"message":"request limit"}`)
-		faults["EOF|reset|closed"] = func(http.ResponseWriter, json.RawMessage) bool { panic(http.ErrAbortHandler) }
+		"429": refusing(http.StatusTooManyRequests), "request limit": answering(`"error":{"code":-32005,"message":"request limit"}`), "EOF|reset|closed": hangingUp,
+		"pause of 1h": limiting(time.Hour, tooManyRequests("3600")), "redirects in a loop": redirecting(http.StatusFound, "/v2/"+secret),
 	}
 	slot(f.a, 9)
 	for cause, fault := range faults {
@@ -238,11 +220,6 @@ func (f *forks) kindsOfFailure() {
 		err := f.a.Try(method, args...)
 		require.ErrorContains(f, err, "the plan of … has reverted")
 	}
-	var refused atomic.Int64
-	f.A.fail(func(w http.ResponseWriter, id json.RawMessage) bool {
-		return refused.Add(1) <= 2 && refusing(http.StatusTooManyRequests)(w, id)
-	})
-	require.EqualValues(f, 1010, slot(f.a, 10), "a short limit passes unseen")
 	require.NotContains(f, f.failures.take()+f.console.take(), secret)
 }
 

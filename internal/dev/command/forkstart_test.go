@@ -1,7 +1,6 @@
 package command
 
 import (
-	"encoding/json"
 	"io"
 	"io/fs"
 	"net/http"
@@ -42,7 +41,7 @@ func TestSecondRunAsksOnlyForTheChainAndTheBlock(t *testing.T) {
 		deploy(r.a, 10)
 		require.EqualValues(t, 11, number(r.a, through(devtest.Forward, devtest.Counter.On(10), nil), "latest"))
 		require.EqualValues(t, 1004, slot(fork, 4))
-		require.Equal(t, o.old, fork.Receipt(o.old.TxHash))
+		require.Len(t, fork.Do("eth_getBlockReceipts", hex(o.old, 0)), 2)
 		require.NotZero(t, number(fork, devtest.Call(blockHash.Address, words(uint64(o.pinned.Number-5))), "latest"))
 		require.ErrorContains(t, fork.Try("eth_call", devtest.Call(devtest.Fail.Address, nil), o.pinned.Number), "execution reverted")
 		return r
@@ -98,7 +97,7 @@ func TestForkRefusals(t *testing.T) {
 	refused("is not after the origins' blocks", "--fork", o.url, "--timestamp=5")
 	refused("connecting to 127.0.0.1", "--fork", "ws"+strings.TrimPrefix(o.url, "http"))
 
-	o.fail(func(w http.ResponseWriter, _ json.RawMessage) bool {
+	o.fail(func(w http.ResponseWriter, _ *call) bool {
 		http.Error(w, "<pre>Cannot POST /v2/"+secret+"</pre>", http.StatusNotFound)
 		return true
 	})

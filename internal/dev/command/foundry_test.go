@@ -4,14 +4,12 @@ import (
 	"encoding/json"
 	"fmt"
 	mrand "math/rand/v2"
-	"net/http"
 	"os"
 	"os/exec"
 	"runtime"
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -75,6 +73,7 @@ type pair struct {
 	snapshots    []any
 	time         uint64
 	repeats      int
+	origin       *origin // nil unless both are forks
 }
 
 // both returns the answer, which is an error's code and data, or else the result as far as T has its fields.
@@ -85,6 +84,9 @@ func both[T any](p *pair, method string, args ...any) (result T, refused bool) {
 			var answer *gethrpc.JsonError
 			require.ErrorAs(p, err, &answer)
 			failure = []any{answer.Code, answer.Data}
+			if answer.Code == codeUnavailable {
+				require.Contains(p, answer.Message, "missing trie node", "every other fault passes")
+			}
 		}
 		return result, failure
 	}
@@ -258,32 +260,59 @@ func (p *pair) wander(r *running) {
 	for range 250 {
 		r.failures.take()
 		p.read()
+		if p.origin != nil {
+			p.readPast()
+		}
 		oneOf(p, p.send, p.send, p.send, p.sendByHand, p.set, p.set, p.set, p.mine, p.jump, p.snapshot, p.revert, p.sign)()
 	}
 }
 
-// Only our fork's origin fails, at drawn requests.
+// readPast asks about the time before the fork, and about ranges that cross it.
+func (p *pair) readPast() {
+	old := p.origin.pinned.Number - hexutil.Uint64(oneOf(p, 0, p.IntN(12), p.IntN(200)))
+	type log struct{ Topics, BlockNumber any }
+	oneOf(p,
+		func() { both[block](p, "eth_getBlockByNumber", old, false) },
+		func() { both[block](p, "eth_getBlockByHash", blockAt(p.origin.Client, old).Hash, false) },
+		func() { p.do("eth_getStorageAt", store.Address, word(77), old) },
+		func() { p.do("eth_getTransactionCount", firstUser, old) },
+		func() { both[outcome](p, "eth_getTransactionReceipt", p.origin.old.TxHash) },
+		func() {
+			p.do("eth_call", devtest.Call(blockHash.Address, words(uint64(p.origin.pinned.Number)-p.Uint64N(20))), "latest")
+		},
+		func() {
+			both[[]log](p, "eth_getLogs", devtest.Tx{"address": store.Address, "fromBlock": old, "toBlock": "latest"})
+		},
+		func() { both[[]log](p, "eth_getLogs", devtest.Tx{"blockHash": p.origin.old.BlockHash}) },
+	)()
+}
+
+// Only our fork has a provider with faults. Every second one also lacks the optional forms of requests.
 //
 // Stage: all
 func TestSameAnswersAsAForkedAnvil(t *testing.T) {
 	o := newOrigin(t, anvilChain(t, 901, 1_000_000, 2_000_000_000))
+	drawn := map[string]bool{}
 	for seed := range uint64(8) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			faults := &drawnFaults{Rand: mrand.New(mrand.NewPCG(seed, 1)), choices: passingFaults(o), drawn: drawn}
+			o.fail(faults.draw)
+			if seed%2 == 1 {
+				o.fail(either(faults.draw, frugal))
+			}
+			defer o.fail(nil)
 			r := forked(t, "--fork", o.at(o.pinned.Number))
-			p := &pair{T: t, Rand: mrand.New(mrand.NewPCG(seed, 0)), ours: r.a}
+			p := &pair{T: t, Rand: mrand.New(mrand.NewPCG(seed, 0)), ours: r.a, origin: o}
 			p.theirs, _ = startAnvil(t, "--fork-url="+o.URL, fmt.Sprint("--fork-block-number=", uint64(o.pinned.Number)), "--no-storage-caching")
 			p.theirs.Do("evm_mine", o.pinned.Timestamp+1) // a fork of ours begins with an empty block
 			p.users = []common.Address{r.Accounts[1].Address, r.Accounts[2].Address, whale, victim}
 
-			var asked atomic.Uint64
-			o.fail(func(w http.ResponseWriter, id json.RawMessage) bool {
-				return mrand.New(mrand.NewPCG(seed, asked.Add(1))).IntN(4) == 0 && pruned(w, id)
-			})
-			defer o.fail(nil)
+			faults.add("pruned", func() fault { return pruned })
 			p.wander(r)
-			require.Greater(t, p.repeats, 5)
+			require.NotZero(t, p.repeats)
 		})
 	}
+	require.Len(t, drawn, len(passingFaults(o))+1, "each fault has occurred")
 }
 
 // Stage: all

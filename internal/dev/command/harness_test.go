@@ -7,7 +7,9 @@ import (
 	"math/big"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
@@ -15,6 +17,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/ethereum-optimism/optimism/op-core/predeploys"
+	"github.com/ethereum-optimism/optimism/op-service/clock"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/dev/alloc"
@@ -50,8 +53,23 @@ func (p *printed) take() string {
 	return p.text.String()
 }
 
+// skipping is a clock on which only pauses take time, and they end at once.
+type skipping struct {
+	clock.Clock
+	slept atomic.Int64
+}
+
+var pauses = &skipping{Clock: clock.NewDeterministicClock(time.Unix(1, 0))}
+
+func (s *skipping) SleepCtx(ctx context.Context, d time.Duration) error {
+	s.slept.Add(int64(d))
+	return ctx.Err()
+}
+
+func (s *skipping) total() time.Duration { return time.Duration(s.slept.Load()) }
+
 func execute(ctx context.Context, out, failures io.Writer, args ...string) error {
-	app := &cli.App{Writer: out, HideHelp: true, Reader: strings.NewReader(""), Commands: []*cli.Command{New(madeGenesis, failures)}}
+	app := &cli.App{Writer: out, HideHelp: true, Reader: strings.NewReader(""), Commands: []*cli.Command{newOnClock(madeGenesis, failures, pauses)}}
 	return app.RunContext(ctx, append([]string{"devnet", "dev"}, args...))
 }
 

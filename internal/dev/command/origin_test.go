@@ -1,14 +1,7 @@
 package command
 
 import (
-	"bytes"
-	"encoding/json"
 	"fmt"
-	"io"
-	"net/http"
-	"net/http/httptest"
-	"slices"
-	"sync"
 	"testing"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -70,75 +63,6 @@ type block struct {
 
 func blockAt(c *devtest.Client, at any) *block {
 	return devtest.Ask[*block](c, "eth_getBlockByNumber", at, false)
-}
-
-// fault answers in place of an origin, unless it returns false.
-type fault func(w http.ResponseWriter, id json.RawMessage) bool
-
-func answering(members string) fault {
-	return func(w http.ResponseWriter, id json.RawMessage) bool {
-		fmt.Fprintf(w, `{"jsonrpc":"2.0","id":%s,%s}`, id, members)
-		return true
-	}
-}
-
-var pruned = answering(`"error":{"code":-32000,"message":"missing trie node"}`)
-
-// gate stands before an origin, as a provider does. Its URL has a key.
-type gate struct {
-	url string
-
-	mu    sync.Mutex
-	asked []string
-	fault fault
-}
-
-func newGate(t testing.TB, to string) *gate {
-	g := new(gate)
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		body, _ := io.ReadAll(r.Body)
-		if g.intercepts(w, body) {
-			return
-		}
-		answer, err := http.Post(to, "application/json", bytes.NewReader(body))
-		if err != nil {
-			http.Error(w, err.Error(), http.StatusBadGateway)
-			return
-		}
-		defer answer.Body.Close()
-		io.Copy(w, answer.Body)
-	}))
-	t.Cleanup(server.Close)
-	g.url = server.URL + "/v2/" + secret
-	return g
-}
-
-func (g *gate) intercepts(w http.ResponseWriter, body []byte) bool {
-	var call struct {
-		ID     json.RawMessage
-		Method string
-	}
-	json.Unmarshal(body, &call)
-	g.mu.Lock()
-	g.asked = append(g.asked, call.Method)
-	f := g.fault
-	g.mu.Unlock()
-	return f != nil && f(w, call.ID)
-}
-
-func (g *gate) fail(f fault) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.fault = f
-}
-
-// takeAsked returns the methods since its last call, sorted.
-func (g *gate) takeAsked() []string {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	asked := slices.Sorted(slices.Values(g.asked))
-	g.asked = nil
-	return asked
 }
 
 // origin is a live chain, which has none of our contracts, and has not crossed Lagoon.

@@ -2,31 +2,45 @@ package fork
 
 import (
 	"bufio"
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
+	"strings"
 	"sync"
 
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/core/vm"
 	"github.com/ethereum/go-ethereum/crypto"
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
 )
 
-// largestKept bounds an answer in the cache. Any code is smaller, but a search for logs or a trace may not be.
-const largestKept = 1 << 20
+// largestStored bounds an answer in the cache's file. Any code is smaller, but a whole block or its logs may not be.
+const largestStored = 1 << 20
 
-// answer is an origin's to a question about the past, which never changes. As JSON it is a line of the cache's file.
+// answer is an origin's to a question that the fork's block hash determines. As JSON it is a line of the cache's file.
 type answer struct {
 	Question common.Hash        `json:"question"`
 	Result   json.RawMessage    `json:"result,omitempty"`
 	Revert   *gethrpc.JsonError `json:"revert,omitempty"`
 }
 
-func questionOf(method string, args []any) (common.Hash, error) {
+// isCertain leaves out null and the empty list, which a provider also says of what it has yet to get, and errors that only mention a revert.
+func (a answer) isCertain() bool {
+	if a.Revert != nil {
+		return a.Revert.Code == codeReverted || strings.HasPrefix(a.Revert.Message, vm.ErrExecutionReverted.Error())
+	}
+	return a.Result != nil && !isNull(a.Result) && !emptyList.Match(a.Result)
+}
+
+const codeReverted = 3
+
+var emptyList = regexp.MustCompile(`^\[\s*\]$`)
+
+func keyOf(method string, args []any) (common.Hash, error) {
 	text, err := json.Marshal([]any{method, args})
 	return crypto.Keccak256Hash(text), err
 }
@@ -74,7 +88,7 @@ func (c *cache) open(path string) (err error) {
 	for lines := bufio.NewReader(c.file); ; {
 		line, err := lines.ReadBytes('\n')
 		var a answer
-		if json.Unmarshal(line, &a) == nil && (a.Result != nil || a.Revert != nil) { // a crash may have left half a line
+		if json.Unmarshal(line, &a) == nil && a.isCertain() { // a crash may have left half a line
 			c.answers[a.Question] = a
 		}
 		if errors.Is(err, io.EOF) {
@@ -111,15 +125,25 @@ func (c *cache) get(question common.Hash) (answer, bool) {
 	return a, known
 }
 
-// put leaves out null, which a provider also says of what it has yet to get.
-func (c *cache) put(a answer) {
-	if isNull(a.Result) || len(a.Result) > largestKept {
-		return
+// remember keeps an answer only as long as the process.
+func (c *cache) remember(a answer) (kept bool) {
+	if !a.isCertain() {
+		return false
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.answers[a.Question] = a
-	if c.file == nil {
+	return true
+}
+
+// store keeps an answer for later runs too.
+func (c *cache) store(a answer) {
+	if !c.remember(a) {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.file == nil || len(a.Result) > largestStored {
 		return
 	}
 	line, err := json.Marshal(a)
@@ -130,5 +154,3 @@ func (c *cache) put(a answer) {
 		c.giveUpFile(err)
 	}
 }
-
-func isNull(result json.RawMessage) bool { return bytes.Equal(result, []byte("null")) }

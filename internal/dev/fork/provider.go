@@ -6,8 +6,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net"
-	"net/http"
 	"net/url"
 	"regexp"
 	"slices"
@@ -15,19 +15,16 @@ import (
 	"time"
 
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
+
+	"github.com/ethereum-optimism/optimism/op-service/clock"
 )
 
 const (
-	// patience is for one question, with all its tries. It ends before the gateway's does.
-	patience   = 20 * time.Second
-	tries      = 5
-	firstPause = 200 * time.Millisecond // it doubles
+	// answerTime is for one try. It ends before the gateway's time for a read does.
+	answerTime = 20 * time.Second
 	// shortestSecret leaves parts of a URL such as v2 and eth in a message.
 	shortestSecret = 5
 )
-
-// rateCodes are those by which providers ask to slow down.
-var rateCodes = []int{http.StatusTooManyRequests, -32005, -32016}
 
 // provider is the connection to an origin. Its URL often has a key, so no error of it shows that.
 type provider struct {
@@ -35,22 +32,25 @@ type provider struct {
 	host    string
 	secrets *strings.Replacer
 
-	ctx    context.Context
-	client *gethrpc.Client
+	ctx      context.Context
+	client   *gethrpc.Client
+	clock    clock.Clock
+	warnings io.Writer
 }
 
-func dial(ctx context.Context, address string) (*provider, error) {
+func dial(ctx context.Context, address string, cfg Config) (*provider, error) {
 	parsed, err := url.Parse(address)
 	if err != nil || parsed.Host == "" || !slices.Contains([]string{"http", "https", "ws", "wss"}, parsed.Scheme) {
 		return nil, errors.New("expected a URL that begins with http, https, ws or wss, and perhaps @ and a block's number")
 	}
-	p := &provider{host: publicHost(parsed), ctx: ctx}
+	p := &provider{host: publicHost(parsed), ctx: ctx, clock: cfg.Clock, warnings: cfg.Warnings}
 	p.secrets = hiding(address, p.host)
-	transport := http.DefaultTransport.(*http.Transport).Clone()
-	transport.MaxIdleConnsPerHost = 8 // an account takes three at once
-	connecting, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	p.client, err = gethrpc.DialOptions(connecting, address, gethrpc.WithHTTPClient(&http.Client{Transport: transport}))
+	err = p.persist(func() (err error) {
+		connecting, cancel := context.WithTimeout(ctx, answerTime)
+		defer cancel()
+		p.client, err = gethrpc.DialOptions(connecting, address, gethrpc.WithHTTPClient(newHTTPClient()))
+		return err
+	})
 	if err != nil {
 		return nil, fmt.Errorf("connecting to %s: %s", p.host, p.describe(err))
 	}
@@ -92,34 +92,50 @@ func (p *provider) describe(cause error) string {
 	return fmt.Sprintf("%.300s", p.secrets.Replace(oneLine))
 }
 
-// call tries again after rate limits and broken connections.
-func (p *provider) call(method string, args []any) (result json.RawMessage, err error) {
-	ctx, cancel := context.WithTimeoutCause(p.ctx, patience, fmt.Errorf("no answer within %s", patience))
+// call is one try.
+func (p *provider) call(method string, args ...any) (result json.RawMessage, _ error) {
+	ctx, cancel := context.WithTimeoutCause(p.ctx, answerTime, fmt.Errorf("no answer within %s", answerTime))
 	defer cancel()
-	for try := 1; ; try++ {
-		err = p.client.CallContext(ctx, &result, method, args...)
-		switch {
-		case err == nil:
-			return result, nil
-		case ctx.Err() != nil:
-			return nil, context.Cause(ctx)
-		case try == tries || !mayPass(err):
-			return nil, err
-		}
-		select {
-		case <-time.After(firstPause << (try - 1)):
-		case <-ctx.Done():
-			return nil, err
-		}
+	err := p.client.CallContext(ctx, &result, method, args...)
+	if err == nil {
+		return result, nil
 	}
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	refused, isRefusal := refusalIn(err)
+	saysRevert := isRefusal && strings.Contains(strings.ToLower(refused.Message), "revert") // clients differ in their codes and other words
+	if saysRevert && slices.Contains(mayRevert, method) {
+		refused.Message = p.secrets.Replace(refused.Message)
+		return nil, revert{refused}
+	}
+	return nil, err
 }
 
-func mayPass(err error) bool {
-	if refused, ok := errors.AsType[gethrpc.HTTPError](err); ok {
-		return refused.StatusCode == http.StatusTooManyRequests || refused.StatusCode >= http.StatusInternalServerError
+// mayRevert are the methods whose error can be an answer.
+var mayRevert = []string{"eth_call", "eth_estimateGas", "eth_createAccessList", "eth_simulateV1"}
+
+// revert is an error of the contract that was called, and not of the provider.
+type revert struct{ *gethrpc.JsonError }
+
+// decode refuses null, for which Go would leave a value zero.
+func decode[T any](text json.RawMessage) (value T, _ error) {
+	if isNull(text) {
+		return value, errNull
 	}
-	if coded, ok := errors.AsType[gethrpc.Error](err); ok {
-		return slices.Contains(rateCodes, coded.ErrorCode())
+	err := json.Unmarshal(text, &value)
+	return value, err
+}
+
+var errNull = errors.New("it has answered null")
+
+func isNull(result json.RawMessage) bool { return string(result) == "null" }
+
+// lookUp is one try of a question that the cache does not keep.
+func lookUp[T any](p *provider, method string, args ...any) (value T, _ error) {
+	text, err := p.call(method, args...)
+	if err != nil {
+		return value, err
 	}
-	return true
+	return decode[T](text)
 }

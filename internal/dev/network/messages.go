@@ -53,7 +53,11 @@ func (history) Append(context.Context, sequence.ChainID, eth.BlockRef, []executo
 // CheckMessages refuses a transaction that executes an invalid message, as the mempool of a real chain does.
 func (c *Chain) CheckMessages(tx *types.Transaction) error {
 	next := messages.ExecutingDescriptor{ChainID: c.ID.ID(), Timestamp: c.network.Clock.Next()}
-	return c.network.executor.CheckAccessList(interoptypes.TxToInteropAccessList(tx), safety.CrossUnsafe, next)
+	accessList := interoptypes.TxToInteropAccessList(tx)
+	if err := c.network.checkNoOldMessage(accessList); err != nil {
+		return err
+	}
+	return c.network.executor.CheckAccessList(accessList, safety.CrossUnsafe, next)
 }
 
 // followMessages adds those of a sealed slot to the undelivered ones, and removes what was delivered or has expired.
