@@ -19,6 +19,7 @@ import {
   toRpcBundle,
 } from './rpc.js'
 import { markShown } from './shown.js'
+import { startTimeout } from './timer.js'
 import type {
   AuctionBid,
   Bundle,
@@ -214,10 +215,7 @@ export async function waitForBundle(client: Client, parameters: WaitForBundlePar
   let end: () => void = () => {}
   const ended = new Promise<never>((_, reject) => {
     const abort = () => reject(signal?.reason)
-    const timer =
-      timeout > 0
-        ? setTimeout(() => reject(new WaitForBundleTimeoutError(bundleHash, timeout, last)), timeout)
-        : undefined
+    const timer = startTimeout(timeout, () => reject(new WaitForBundleTimeoutError(bundleHash, timeout, last)))
     signal?.addEventListener('abort', abort)
     end = () => {
       clearTimeout(timer)

@@ -72,6 +72,15 @@ test("no error holds an origin's URL", async () => {
   }
 })
 
+test('a timeout beyond what a timer takes is no limit', async (t) => {
+  const timers = t.mock.method(globalThis, 'setTimeout')
+  for (const timeout of [Infinity, 2 ** 31]) {
+    const dev = await startDev({ program: script(`${ready}; cat`), timeout })
+    await dev.stop()
+    assert.ok(timers.mock.calls.every((call) => call.arguments[1] !== timeout))
+  }
+})
+
 test('stop reports a crash', async () => {
   const dev = await startDev({ program: script(`${ready}; echo panic >&2; exit 2`), onOutput: quiet })
   await assert.rejects(dev.stop(), /exit code 2\.\npanic/)

@@ -39,6 +39,10 @@ describe('waitForBundle', () => {
     assert.equal((await wait(['pending', 'pending', 'executed'])).state, 'executed')
   })
 
+  test('without end for a timeout of Infinity', async () => {
+    assert.equal((await wait(['pending', 'pending', 'pending', 'executed'], { timeout: Infinity })).state, 'executed')
+  })
+
   test('until its blocks are the latest', async () => {
     const told = ['pending', 'agreed', 'agreed', 'executed']
     assert.equal((await wait(told)).latest, undefined)

@@ -3,6 +3,7 @@ import { spawn } from 'node:child_process'
 import type { Socket } from 'node:net'
 import { createInterface } from 'node:readline'
 import { type Address, BaseError, type Hex } from 'viem'
+import { startTimeout } from '../timer.js'
 
 /** The network for tests did not start, or it ended by itself. */
 export class DevNetworkError extends BaseError {
@@ -14,7 +15,7 @@ export type ProgramOptions = {
   program?: string | undefined
   /** Gets contracts' `console.log` lines (stdout) and the explanations of reverts (stderr). By default the console does. */
   onOutput?: ((line: string, stream: 'stdout' | 'stderr') => void) | undefined
-  /** How long the start may take, in milliseconds. The default is 60,000, and 0 is no limit. */
+  /** How long the start may take, in milliseconds. The default is 60,000, and 0 or `Infinity` is no limit. */
   timeout?: number | undefined
 }
 
@@ -79,7 +80,7 @@ export async function runProgram(flags: string[], options: ProgramOptions): Prom
 
   let startTimer: NodeJS.Timeout | undefined
   const ready = new Promise<Endpoints>((resolve, reject) => {
-    if (timeout > 0) startTimer = setTimeout(() => reject(failure(`was not ready after ${timeout} ms`)), timeout)
+    startTimer = startTimeout(timeout, () => reject(failure(`was not ready after ${timeout} ms`)))
     void ended.then((how) => reject(failure(how)))
     const lines = createInterface(child.stdout)
     lines.once('line', (first) => {
