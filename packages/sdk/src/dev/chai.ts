@@ -90,11 +90,17 @@ function has(value: unknown, method: string): boolean {
   return typeof (value as Record<string, unknown> | null | undefined)?.[method] === 'function'
 }
 
+/** A contract has a method for each function of its ABI, and so a multisig may have `getSigners` too. */
+function isEthers(value: unknown): boolean {
+  const isContract = has(value, 'getDeployedCode')
+  return has(value, 'getSigners') && !isContract
+}
+
 function parse(name: Name, args: unknown[]): Expectation {
   const { ofToken, many } = matchers[name]
   const rest = [...args]
   // Hardhat 2 has one network, and so its matchers take no `ethers`.
-  const ethers = has(rest[0], 'getSigners') ? (rest.shift() as { provider: Provider }) : undefined
+  const ethers = isEthers(rest[0]) ? (rest.shift() as { provider: Provider }) : undefined
   const token = ofToken ? (rest.shift() as Token) : undefined
   if (ofToken && !has(token?.runner?.provider, 'send')) throw new TypeError(`${name}: expected the token as a connected contract of ethers.`)
 

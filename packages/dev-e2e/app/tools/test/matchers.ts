@@ -45,6 +45,12 @@ test('a plain transaction', async () => {
   await expect(tokenOn901.transfer(seller, 7n)).to.changeTokenBalances(a.ethers, tokenOn901, [buyer, seller], [-7n, 7n])
 })
 
+test('a contract with getSigners() is an account, also without ethers before it', async () => {
+  const multisig = await a.ethers.getContractAt(['function getSigners() view returns (address[])'], seller)
+  const asInHardhat2 = expect(await transfer(5n)).to as unknown as { changeEtherBalance(account: unknown, change: bigint): Promise<void> }
+  await asInHardhat2.changeEtherBalance(multisig, 5n)
+})
+
 test('a remote transaction, on both chains', async () => {
   // #region remote
   await expect(till.pay(902, seller, { value: 5n }))
