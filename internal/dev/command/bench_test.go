@@ -1,7 +1,6 @@
 package command
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"os"
@@ -113,7 +112,7 @@ func BenchmarkForkBesideAnvil(b *testing.B) {
 	var origins []*origin
 	for _, id := range []uint64{901, 902} {
 		o := newOrigin(b, anvilChain(b, id, 1_000_000, 1_750_000_000))
-		o.fail(func(http.ResponseWriter, json.RawMessage) bool {
+		o.fail(func(http.ResponseWriter, *call) bool {
 			time.Sleep(50 * time.Millisecond)
 			return false
 		})
