@@ -68,3 +68,23 @@ func TestNoLegacyBridge(t *testing.T) {
 	require.Equal(t, word(5), devtest.Ask[common.Hash](usual.b, "eth_call", devtest.Call(old.TestToken, devtest.Encode("balanceOf(address)", whale))))
 	require.ErrorContains(t, usual.b.Try("eth_call", version), "implementation not initialized", "a dump does not bring it")
 }
+
+func TestMetadataTellsInstancesAndForksApart(t *testing.T) {
+	type metadata struct {
+		ChainID       uint64
+		InstanceID    common.Hash
+		ForkedNetwork *struct{ ChainID, ForkBlockNumber uint64 }
+	}
+	of := func(c *devtest.Client) metadata { return devtest.Ask[metadata](c, "anvil_metadata") }
+	live := start(t, "--chains=10").a
+	live.Do("evm_mine")
+	fork := forked(t, "--fork", live.URL).a
+	first := of(fork)
+	require.Equal(t, metadata{10, first.InstanceID, &struct{ ChainID, ForkBlockNumber uint64 }{10, 1}}, first)
+	require.Nil(t, of(live).ForkedNetwork)
+	require.NotEqual(t, of(live).InstanceID, first.InstanceID)
+	require.Equal(t, first, of(fork))
+	fork.Do("anvil_reset")
+	require.NotEqual(t, first.InstanceID, of(fork).InstanceID)
+	require.ErrorContains(t, fork.Try("hardhat_metadata"), "not supported")
+}
