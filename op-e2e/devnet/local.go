@@ -15,6 +15,7 @@ import (
 	"github.com/ethereum/go-ethereum/log"
 	"github.com/ethereum/go-ethereum/p2p/enode"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/dev/relayer"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
@@ -198,7 +199,7 @@ func (o *localOperator) sharedConfig(s *config.SharedSequencer) (err error) {
 	if p.Streams {
 		s.Streams = config.RPC{ListenAddr: "127.0.0.1", ListenPort: p.Subblocks}
 	}
-	s.RelayerKey = must.Get(o.keys.Relayer())
+	s.RelayerKey = relayer.KeyFor(o.genesis.L1.Alloc)
 	if p.Operators == "" {
 		return nil
 	}

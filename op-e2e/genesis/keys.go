@@ -10,21 +10,20 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/crypto"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/dev/relayer"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 )
 
 const (
 	// Users is the number of user accounts with money on L1 and every L2.
 	Users = 10
-	// relayerIndex is apart from the users', and among the accounts that upstream's genesis gives money on L2.
-	relayerIndex = 20
 	// funderIndex is upstream's, of op-devstack/sysgo: its acceptance tests pay from it.
 	funderIndex = 10_000
 	// operatorIndex is the first operator's; operators need no money.
 	operatorIndex = 100
 )
 
-// Keys derives all keys from the mnemonic that everybody knows (test test … junk). They are for development only.
+// Keys derives keys from the mnemonic that everybody knows (test test … junk). They are for development only.
 type Keys struct {
 	hd *devkeys.MnemonicDevKeys
 }
@@ -46,8 +45,8 @@ func (k *Keys) User(i int) (*ecdsa.PrivateKey, error) {
 	return k.secret(devkeys.UserKey(i))
 }
 
-// Relayer returns the key that pays for relaying messages, on every L2.
-func (k *Keys) Relayer() (*ecdsa.PrivateKey, error) { return k.secret(devkeys.UserKey(relayerIndex)) }
+// Relayer returns the key that pays for relaying messages, on every L2. It is no account of the mnemonic.
+func (*Keys) Relayer() (*ecdsa.PrivateKey, error) { return relayer.Key(), nil }
 
 // Funder returns the key of the account that upstream's acceptance tests take their money from. It has a billion ETH on
 // L1 and every L2, as on upstream's devnets.

@@ -4,9 +4,11 @@ import (
 	"testing"
 
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/dev/devtest"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/dev/relayer"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/syncrouter"
 )
 
@@ -87,4 +89,18 @@ func TestMetadataTellsInstancesAndForksApart(t *testing.T) {
 	fork.Do("anvil_reset")
 	require.NotEqual(t, first.InstanceID, of(fork).InstanceID)
 	require.ErrorContains(t, fork.Try("hardhat_metadata"), "not supported")
+}
+
+// A carrier would use the nonce of that account's own transaction, if it were the relayer.
+func TestAnyAccountOfTheMnemonicIsAUser(t *testing.T) {
+	r := deployed(t)
+	user := crypto.PubkeyToAddress(relayer.Former().PublicKey)
+	r.a.Do("anvil_impersonateAccount", user)
+	r.a.Do("evm_setAutomine", false)
+	r.a.Send(countOnB)
+	own := r.a.Send(countOnB.With("from", user))
+	r.a.Do("evm_mine")
+	r.a.Succeeded(own)
+	require.Equal(t, 2, r.b.Count())
+	require.Equal(t, "0x0", r.b.Do("eth_getTransactionCount", user, "latest"))
 }

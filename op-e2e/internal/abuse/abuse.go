@@ -3,7 +3,6 @@
 package abuse
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,6 +19,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/dev/relayer"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/gateway"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/limits"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
@@ -188,15 +188,19 @@ func gatewayOf(n history.Node, chain uint64) *ethclient.Client {
 // engine is the first operator's client of a chain.
 func (b *bench) engine(chain uint64) *ethclient.Client { return dial(b.nodes[0].Engines[chain]) }
 
-// relayersEther is what the operators' one relayer has on both chains.
+// relayersEther is what the operators' one relayer has on both chains. A stored devnet has the former one.
 func (b *bench) relayersEther(ctx context.Context) (*big.Int, error) {
-	relayer := devnet.NewAccount(must.Get(must.Get(genesis.DevKeys()).Relayer()))
-	home, err := b.engine(b.chain).BalanceAt(ctx, relayer.Address, nil)
-	there, err2 := b.engine(b.other).BalanceAt(ctx, relayer.Address, nil)
-	if err := cmp.Or(err, err2); err != nil {
-		return nil, fmt.Errorf("reading the relayer's balance: %w", err)
+	sum := new(big.Int)
+	for _, account := range []devnet.Account{devnet.NewAccount(relayer.Key()), devnet.NewAccount(relayer.Former())} {
+		for _, chain := range []uint64{b.chain, b.other} {
+			wei, err := b.engine(chain).BalanceAt(ctx, account.Address, nil)
+			if err != nil {
+				return nil, fmt.Errorf("reading the relayer's balance: %w", err)
+			}
+			sum.Add(sum, wei)
+		}
 	}
-	return home.Add(home, there), nil
+	return sum, nil
 }
 
 // connect waits until every operator takes envelopes, and the chains are on time.

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ethereum/go-ethereum/core"
 	"github.com/ethereum/go-ethereum/crypto"
 
 	"github.com/ethereum-optimism/optimism/op-core/interop/depset"
@@ -18,6 +19,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/ioutil"
 	"github.com/ethereum-optimism/optimism/op-service/jsonutil"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/dev/relayer"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
@@ -30,12 +32,13 @@ import (
 func (m *Manifest) chainFiles(parent string, follower bool) (string, error) {
 	dir, err1 := os.MkdirTemp(parent, "")
 	from, err2 := filepath.Abs(m.Genesis)
+	l1, err3 := jsonutil.LoadJSON[core.Genesis](filepath.Join(m.Genesis, genesis.L1File))
 	keys := must.Get(genesis.DevKeys())
-	if err := errors.Join(err1, err2); err != nil {
+	if err := errors.Join(err1, err2, err3); err != nil {
 		return "", err
 	}
 	link := func(name string) error { return os.Symlink(filepath.Join(from, name), filepath.Join(dir, name)) }
-	errs := []error{link(genesis.L1File), crypto.SaveECDSA(filepath.Join(dir, "relayer.key"), must.Get(keys.Relayer()))}
+	errs := []error{link(genesis.L1File), crypto.SaveECDSA(filepath.Join(dir, "relayer.key"), relayer.KeyFor(l1.Alloc))}
 	for _, id := range m.Chains {
 		errs = append(errs, link(genesis.L2File(id)), link(genesis.RollupFile(id)), m.writeSet(dir, id))
 		if follower {
