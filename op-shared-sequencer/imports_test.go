@@ -49,7 +49,7 @@ var layers = []struct{ name, folders string }{
 		sequence protocol intent envelope threshold operators rotation plan input keyfile durable trouble version client/
 		internal/timing internal/signers internal/wire internal/superchain
 		internal/consensus/backoff internal/consensus/forecast internal/consensus/merkle internal/consensus/stamp
-		internal/market/budget internal/market/mark internal/messages/depsets internal/remote/abortreason`},
+		internal/market/budget internal/market/mark internal/messages/depsets internal/messages/transfers internal/remote/abortreason`},
 	{"stores, engines and the market", `
 		ledger bundlepool contradiction arrivals engine executor l1 relay refund
 		internal/market internal/l1 internal/messages/external internal/messages/verifiers internal/consensus/tape`},

@@ -4,5 +4,6 @@
 //   - backlog: the messages that wait for a relay, found in receipts and the messengers' storage; the relayer's funds.
 //   - external: following the chains that others sequence.
 //   - depsets: which chains can exchange messages.
+//   - transfers: ether and tokens that leave a chain, and which of them can never arrive.
 //   - verifiers: where each dependency set is verified and served.
 package messages

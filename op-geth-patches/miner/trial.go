@@ -43,6 +43,8 @@ type Trial struct {
 	Earlier uint64 `json:"earlier,omitempty"`
 	// Unsigned says that it stands for an estimate, and has neither a nonce nor fees.
 	Unsigned bool `json:"unsigned,omitempty"`
+	// Events are the first topics of the logs that the caller wants to see.
+	Events []common.Hash `json:"events,omitempty"`
 }
 
 // Tried is the outcome of a Trial.
@@ -67,6 +69,7 @@ func (t Tried) Clear() bool { return t.Inert || t.InTurn && !t.Reaches }
 type TrialRun struct {
 	Tx     *types.Transaction
 	Pooled []*types.Transaction // its sender's
+	Logs   []*types.Log         // those of Trial.Events that its runs have emitted
 
 	trial Trial
 	miner *Miner
@@ -126,6 +129,7 @@ func (r *TrialRun) Run(ctx context.Context, header *types.Header, db *state.Stat
 		return out, err
 	}
 	inTurn := r.trial.Unsigned || db.GetNonce(from) == tx.Nonce()
+	db.SetTxContext(tx.Hash(), db.TxIndex())
 	result, reaches, err := r.apply(ctx, header, db, tx)
 	if result == nil {
 		out.Inert = err == nil && db.GetBalance(from).CmpBig(tx.Value()) >= 0 // nothing else depends on the state
@@ -133,6 +137,11 @@ func (r *TrialRun) Run(ctx context.Context, header *types.Header, db *state.Stat
 	}
 	out.Ran, out.InTurn, out.Reaches, out.Succeeded = true, inTurn, reaches, !result.Failed()
 	out.NoCode = tx.To() != nil && len(tx.Data()) > 0 && db.GetCodeSize(*tx.To()) == 0
+	for _, l := range db.GetLogs(tx.Hash(), header.Number.Uint64(), common.Hash{}, header.Time) {
+		if len(l.Topics) > 0 && slices.Contains(r.trial.Events, l.Topics[0]) {
+			r.Logs = append(r.Logs, l)
+		}
+	}
 	return out, db.Error()
 }
 

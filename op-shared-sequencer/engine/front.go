@@ -8,6 +8,7 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/rpc"
 )
 
@@ -17,8 +18,9 @@ var ErrNotTried = errors.New("the engine has not tried the transaction")
 // Front is the side of an Engine that serves a gateway's users. It needs no session, and takes any number of calls at once.
 // An engine that lacks a method, such as the op-geth of an earlier release, gives errors.ErrUnsupported.
 type Front interface {
-	// Offer tries a transaction on the newest agreed state. With submit, it passes one that is known not to call Trial.Watch to
-	// the mempool. After an error other than ErrNotTried and errors.ErrUnsupported, that may have happened or not.
+	// Offer tries a transaction on the newest agreed state. With submit, it passes one that is known not to call Trial.Watch,
+	// and emits none of Trial.Events, to the mempool. After an error other than ErrNotTried and errors.ErrUnsupported,
+	// that may have happened or not.
 	Offer(ctx context.Context, t Trial, submit bool) (Offered, error)
 	// WatchCall is eth_call with these params, and also says whether that run has called an address.
 	WatchCall(ctx context.Context, watch common.Address, params ...any) (WatchedCall, error)
@@ -45,6 +47,8 @@ type Trial struct {
 	Earlier uint64 `json:"earlier,omitempty"`
 	// Unsigned says that it stands for an estimate, and has neither a nonce nor fees.
 	Unsigned bool `json:"unsigned,omitempty"`
+	// Events are the first topics of the logs that the caller wants to see.
+	Events []common.Hash `json:"events,omitempty"`
 }
 
 // Tried is the outcome of a Trial. It has the fields of op-geth's miner.Tried.
@@ -71,6 +75,8 @@ type Offered struct {
 	Pooled []hexutil.Bytes `json:"pooled"`
 	// Forwards says that the engine passes transactions on to another node. It is also false if the engine does not tell.
 	Forwards bool `json:"forwards"`
+	// Logs are those of Trial.Events. The op-geth of v0.1.6 tells of none.
+	Logs []*types.Log `json:"logs"`
 }
 
 // WatchedCall is the answer to an eth_call.

@@ -21,6 +21,8 @@ var (
 	watched = common.Address{0xaa}
 	// gate opens when it gets data. From then on it calls watched, and reverts.
 	gate = common.Address{0xab}
+	// emitter logs the event emitted.
+	emitter, emitted = common.Address{0xac}, common.Hash{1}
 )
 
 func gatedChain() *enginetest.Chain {
@@ -28,6 +30,7 @@ func gatedChain() *enginetest.Chain {
 		Op(vm.PUSH0, vm.SLOAD).Push(16).Op(vm.JUMPI, vm.STOP, vm.JUMPDEST).Call(nil, watched, 0, 0, 0, 0, 0).Op(vm.PUSH0, vm.PUSH0, vm.REVERT)
 	chain := enginetest.NewChain(901, 20)
 	chain.Genesis.Alloc[gate] = types.Account{Code: code.Bytes(), Balance: common.Big0}
+	chain.Genesis.Alloc[emitter] = types.Account{Code: program.New().Push(emitted[:]).Op(vm.PUSH0, vm.PUSH0, vm.LOG1).Bytes(), Balance: common.Big0}
 	return chain
 }
 
@@ -66,6 +69,20 @@ func testFront(r *rig) {
 		require.Nil(t, first.Refusal)
 		require.ErrorContains(t, r.offer(0, opens, true).Refusal, "already known")
 		require.ErrorContains(t, r.offer(3, r.chain.Call(3, 0, gate, []byte{1}, 21_000), true).Refusal, "intrinsic gas")
+	})
+	r.step("it keeps back what emits a given event", func(t *testing.T) {
+		offer := func(event common.Hash) engine.Offered {
+			raw := r.chain.Call(19, 0, emitter, nil, 100_000)
+			trial := engine.Trial{Raw: raw, From: r.chain.Accounts[19].Addr, Watch: watched, BlockTime: enginetest.BlockTime, Events: []common.Hash{event}}
+			out, err := engine.FrontOf(r.e).Offer(ctxFor(t), trial, event == emitted)
+			require.NoError(t, err)
+			return out
+		}
+		kept := offer(emitted)
+		require.False(t, kept.Submitted)
+		require.Len(t, kept.Logs, 1)
+		require.Equal(t, emitter, kept.Logs[0].Address)
+		require.Empty(t, offer(common.MaxHash).Logs)
 	})
 	r.step("only the sender's own transactions run first", func(t *testing.T) {
 		wait.Until(t, func() bool { return passes(0, 1).InTurn })

@@ -162,6 +162,7 @@ func (n *Network) startGateway(api *rpc.API) error {
 	cfg := gateway.Config{
 		Clients: map[sequence.ChainID]*gateway.Client{}, Engines: map[sequence.ChainID]engine.Engine{}, Rollups: map[sequence.ChainID]*rollup.Config{},
 		Sequencer: directReads{api, n}, Pool: gatewayPool{n.pool}, Tips: anyTip, Rules: stock.ChainConfig, Lockstep: true, Clock: stoppedClock, ListTime: unhurried, Log: quiet,
+		Sets:   n.executor.Sets(),
 		Behind: func() string { return "" },
 		Prices: func(id sequence.ChainID) (fees.Prices, bool) { return fees.PricesOf(n.slot.sessions[id]), true },
 		Head: func(id sequence.ChainID) dryrun.Head {

@@ -25,6 +25,8 @@ type calledClient struct {
 
 	slowUntil atomic.Int64 // in Unix nanoseconds
 	onlyPlace sync.Mutex   // while it is slow
+
+	hasTokenBridge atomic.Bool // it has been seen, and cannot be removed
 }
 
 // ask is pinned.Chain.Ask.

@@ -19,6 +19,7 @@
 //   - A hash means that a leader can get the transaction. So a node without a way to the leaders refuses all (Config.Leaderless),
 //     and a follower whose client does not forward refuses those for the mempool (forwarding.go).
 //   - While leaders hold the ether of a dependency set, its gateways refuse what bridges any (ether.go).
+//   - A transfer of ether or tokens that can never arrive is refused, also if a contract makes it (transfers.go).
 //
 // # When a transaction goes to the mempool
 //
@@ -48,7 +49,7 @@
 //   - If the engine is our op-geth, one call on its authenticated port tries and submits a transaction, or answers a plain eth_call.
 //   - If the engine is unpatched, op-node tries a transaction on its cached state, and submits it. A plain eth_call at the newest
 //     block takes one batch: that block's number, an access list and the call (batch.go).
-//   - At any other client, a transaction takes an access list, two simulations and the submission. A read takes those three
+//   - At any other client, a transaction takes an access list, two simulations, a third for its transfers, and the submission. A read takes the first three
 //     requests one after the other.
 //
 // A function whose code has no call needs no access list. If a list is refused or takes over 250 ms, the gateway asks eth_simulateV1,

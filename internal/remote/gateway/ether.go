@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/ethereum/go-ethereum/core/types"
@@ -29,28 +30,35 @@ func (s *server) checkEther(ctx context.Context, tx *signed) error {
 	if refusal == nil || tx.Gas() <= params.TxGas {
 		return nil
 	}
-	if ethbridge.CallsSend(tx.Transaction) || s.bridgesInSimulation(ctx, tx) {
+	if ethbridge.CallsSend(tx.Transaction) {
+		return refusal
+	}
+	logs, _ := s.simulatedLogs(ctx, tx) // without them it passes: all others must go on, and leaders hold its ether in any case
+	if slices.ContainsFunc(logs, ethbridge.Moves) {
 		return refusal
 	}
 	return nil
 }
 
-// bridgesInSimulation runs a transaction after its sender's waiting ones. If the client cannot, the transaction passes: all others
-// must go on, and leaders hold its ether in any case.
-func (s *server) bridgesInSimulation(ctx context.Context, tx *signed) bool {
+// simulatedLogs runs a transaction after its sender's waiting ones, unless it is known to call no other contract.
+func (s *server) simulatedLogs(ctx context.Context, tx *signed) ([]*types.Log, error) {
 	if s.callsNobody(ctx, &tx.call) {
-		return false
+		return nil, nil
 	}
 	var blocks []struct {
 		Calls []struct{ Logs []*types.Log }
 	}
 	calls := within(maxGas, callsOf(tx, s.waitingBefore(ctx, tx))...)
 	request := map[string]any{"blockStateCalls": []any{map[string]any{"calls": calls}}}
-	if err := s.chain.Ask(ctx, &blocks, "eth_simulateV1", request, latestTag); err != nil || len(blocks) != 1 || len(blocks[0].Calls) != len(calls) {
-		s.Log.Debug("The client has not told whether a transaction bridges ether", "chain", s.chain.ID, "tx", tx.Hash(), "err", err)
-		return false
+	err := s.chain.Ask(ctx, &blocks, "eth_simulateV1", request, latestTag)
+	if err == nil && (len(blocks) != 1 || len(blocks[0].Calls) != len(calls)) {
+		err = errors.New("eth_simulateV1 has not answered for each call")
 	}
-	return slices.ContainsFunc(blocks[0].Calls[len(calls)-1].Logs, ethbridge.Moves)
+	if err != nil {
+		s.Log.Debug("The client has not told what a transaction bridges", "chain", s.chain.ID, "tx", tx.Hash(), "err", err)
+		return nil, err
+	}
+	return blocks[0].Calls[len(calls)-1].Logs, nil
 }
 
 // waitingBefore returns those of the sender's earlier transactions that are known, and no block has yet.

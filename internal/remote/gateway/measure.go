@@ -40,6 +40,9 @@ func (s *server) measure(ctx context.Context, tx *signed, earlier []*types.Trans
 	if a.Dropped && a.Sender.Nonce == tx.Nonce() { // else an earlier one's remote calls may change that
 		return m, dropped(&bundlepool.WalletTx{Tx: tx.Transaction, Reason: a.Reason})
 	}
+	if err := s.checkTransfers(ctx, a.Transfers); err != nil {
+		return m, err
+	}
 	m.found = a.Needs.Of(s.chain.ID, tx.Transaction)
 	if m.found.Bracketed() && !a.Dropped && s.foresees(tx, a.Sender.Nonce, earlier) {
 		m.certain = m.found

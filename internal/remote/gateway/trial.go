@@ -11,6 +11,7 @@ import (
 	"github.com/ethereum/go-ethereum/params"
 	"github.com/holiman/uint256"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/messages/transfers"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ethrpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
@@ -47,6 +48,9 @@ func (s *server) try(ctx context.Context, tx *signed, submit bool) (t trial, err
 	if err := s.Sets.CheckTransaction(s.chain.ID, tx.Transaction); err != nil {
 		return trial{}, ethrpc.Invalid("the transaction is refused: %v", err)
 	}
+	if err := s.checkTransfers(ctx, transfers.InCall(s.chain.ID, tx.Transaction)); err != nil {
+		return trial{}, err
+	}
 	await(ctx, overtakeTime, func() bool {
 		t, err = s.tryOnce(ctx, tx, submit)
 		if err != nil || verdictOf(t.evidence) != unknown {
@@ -56,20 +60,30 @@ func (s *server) try(ctx context.Context, tx *signed, submit bool) (t trial, err
 		return !worthWaiting || s.chain.Admit(ctx, ethrpc.CostRead) != nil // each further look counts
 	})
 	_ = s.countPooled(ctx, t.pooledBytes) // they are read already, so a refusal would only lose the transaction
-	return t, err
+	if err != nil {
+		return t, err
+	}
+	return t, s.checkTried(ctx, tx, &t)
 }
 
 func (s *server) tryOnce(ctx context.Context, tx *signed, submit bool) (t trial, err error) {
 	rival := s.Pool.WalletTxByNonce(s.chain.ID, tx.from, tx.Nonce())
 	t.replacesAtSequencer = rival.Live() || rival != nil && rival.State == bundlepool.Undone
 	t.othersAtSequencer = s.Pool.WalletTxWaits(s.chain.ID, tx.from)
+	asked := engine.Trial{Raw: tx.raw, From: tx.from, Earlier: maxEarlier, Events: transfers.Events}
 	if !s.Pool.Brackets(s.chain.ID) {
 		t.confined = true
-		return t, nil
+		if s.hasBridges() { // only for its transfers
+			t.offered, err = s.offer(ctx, asked, submit && t.route() == toMempool)
+		}
+		if errors.Is(err, engine.ErrNotTried) {
+			return t, nil
+		}
+		return t, err
 	}
 	insists := synccall.Insists(tx.AccessList())
 	ifPlain := routeOf(evidence{insists: insists, exact: true}, t.standing)
-	t.offered, err = s.offer(ctx, engine.Trial{Raw: tx.raw, From: tx.from, Earlier: maxEarlier}, submit && ifPlain == toMempool)
+	t.offered, err = s.offer(ctx, asked, submit && ifPlain == toMempool)
 	switch {
 	case err == nil:
 		t.evidence = evidenceOf(t.offered.Tried)

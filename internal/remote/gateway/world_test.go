@@ -67,6 +67,7 @@ type world struct {
 	tried    *engine.Tried    // nil: the node's engine is not the client
 	forwards bool             // the engine says so
 	offerErr error
+	logs     []*types.Log // of the events that a trial asks for
 	pooled   []hexutil.Bytes
 	watched  *engine.WatchedCall // nil: the engine cannot watch
 	head     dryrun.Head
@@ -138,13 +139,16 @@ func (e ownEngine) WatchCall(context.Context, common.Address, ...any) (engine.Wa
 	return *watched, nil
 }
 
-func (e ownEngine) Offer(_ context.Context, _ engine.Trial, submit bool) (out engine.Offered, err error) {
+func (e ownEngine) Offer(_ context.Context, t engine.Trial, submit bool) (out engine.Offered, err error) {
 	e.w.locked(func() {
 		e.w.asked["offer"]++
 		out, err = engine.Offered{Tried: *e.w.tried, Pooled: append([]hexutil.Bytes{}, e.w.pooled...), Forwards: e.w.forwards}, e.w.offerErr
+		if len(t.Events) > 0 {
+			out.Logs = e.w.logs
+		}
 	})
 	out.Balance = (*hexutil.Big)(big.NewInt(params.Ether))
-	out.Submitted = submit && out.InTurn && !out.Reaches
+	out.Submitted = submit && out.InTurn && !out.Reaches && len(out.Logs) == 0
 	return out, err
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/messages/transfers"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/ethbridge"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
@@ -88,10 +89,12 @@ type Answer struct {
 	Dropped bool
 	// BridgesEther says that such a transaction would move ether between chains.
 	BridgesEther bool
-	Sender       engine.Account // of a call that is Sent, before Earlier
-	Trace        *client.Frame  // over all chains, without the router's frames
-	Budget       *client.Budget // beside the Trace of a remote call
-	Work         uint64         // gas that finding the answer took
+	// Transfers are those that it would make by the bridges.
+	Transfers []transfers.Transfer
+	Sender    engine.Account // of a call that is Sent, before Earlier
+	Trace     *client.Frame  // over all chains, without the router's frames
+	Budget    *client.Budget // beside the Trace of a remote call
+	Work      uint64         // gas that finding the answer took
 }
 
 // Answer runs the discovery of a query's transaction. revertReason is that of Abort.Explain.
@@ -164,19 +167,27 @@ func (d *Discovery) Answer(ctx context.Context, q Query, revertReason func([]byt
 			return nil, err
 		}
 	}
-	a.BridgesEther = a.Succeeded && d.bridgesEther()
+	if a.Succeeded {
+		d.noteBridging(a)
+	}
 	a.Work = d.Work
 	a.Trace, err = d.trace()
 	return a, err
 }
 
-// bridgesEther goes by the runs that the blocks would have.
-func (d *Discovery) bridgesEther() bool {
+// noteBridging goes by the runs that the blocks would have.
+func (d *Discovery) noteBridging(a *Answer) {
 	runs := d.Runs
 	if d.alone {
 		runs = runs[:1]
 	}
-	return slices.ContainsFunc(runs, func(run *engine.Probed) bool { return run != nil && slices.ContainsFunc(run.Logs, ethbridge.Moves) })
+	for place, run := range runs {
+		if run == nil {
+			continue
+		}
+		a.BridgesEther = a.BridgesEther || slices.ContainsFunc(run.Logs, ethbridge.Moves)
+		a.Transfers = append(a.Transfers, transfers.InLogs(sequence.ChainID(d.Plan.Places[place].Chain), run.Logs)...)
+	}
 }
 
 // rerun runs a transaction as its block would, once the search has ended. It has failed if its bracket has.

@@ -39,13 +39,15 @@ type PoolOffered struct {
 	Pooled []hexutil.Bytes `json:"pooled"`
 	// Forwards says that this node passes transactions on to a sequencer. It is false after a submission.
 	Forwards bool `json:"forwards,omitempty"`
+	// Logs are those of miner.Trial.Events.
+	Logs []*types.Log `json:"logs,omitempty"`
 }
 
 // maxListed bounds the bytes of PoolOffered.Pooled.
 const maxListed = 1 << 20
 
-// PoolOffer tries a transaction. With submit, it passes one that stays clear of the watched address to the pool. After an
-// error nothing was submitted. It trusts the sender that the caller names, and so must never be on a public port.
+// PoolOffer tries a transaction. With submit, it passes one that stays clear of the watched address and events to the pool.
+// After an error nothing was submitted. It trusts the sender that the caller names, and so must never be on a public port.
 func (api *SessionAPI) PoolOffer(ctx context.Context, t miner.Trial, submit bool) (*PoolOffered, error) {
 	run, err := api.eth.Miner().NewTrial(t)
 	if err != nil {
@@ -59,8 +61,8 @@ func (api *SessionAPI) PoolOffer(ctx context.Context, t miner.Trial, submit bool
 	if err != nil {
 		return nil, err
 	}
-	if !submit || t.Unsigned || !tried.Clear() {
-		return &PoolOffered{Tried: tried, Pooled: listPooled(run.Pooled), Forwards: api.eth.Forwards()}, nil
+	if !submit || t.Unsigned || !tried.Clear() || len(run.Logs) > 0 {
+		return &PoolOffered{Tried: tried, Pooled: listPooled(run.Pooled), Forwards: api.eth.Forwards(), Logs: run.Logs}, nil
 	}
 	_, err = ethapi.SubmitTransaction(ctx, api.eth.APIBackend, run.Tx)
 	return &PoolOffered{Tried: tried, Submitted: true, Refusal: asAnswered(err)}, nil

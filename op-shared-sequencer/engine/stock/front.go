@@ -51,13 +51,13 @@ func (f *front) Call(ctx context.Context, result any, method string, args ...any
 
 // Offer lists no pooled transactions, as the mirror lacks those behind a gap.
 func (f *front) Offer(ctx context.Context, t engine.Trial, submit bool) (engine.Offered, error) {
-	tried, err := f.try(engine.Passive(ctx), miner.Trial(t))
+	tried, run, err := f.try(engine.Passive(ctx), miner.Trial(t))
 	if err != nil {
 		return engine.Offered{}, fmt.Errorf("%w: %w", engine.ErrNotTried, err)
 	}
-	out := engine.Offered{Tried: engine.Tried(tried)}
+	out := engine.Offered{Tried: engine.Tried(tried), Logs: run.Logs}
 	sendable := !t.Unsigned && len(t.Raw) <= maxSubmitted
-	out.Submitted = submit && sendable && tried.Clear()
+	out.Submitted = submit && sendable && tried.Clear() && len(run.Logs) == 0
 	if !out.Submitted {
 		return out, nil
 	}
@@ -68,18 +68,22 @@ func (f *front) Offer(ctx context.Context, t engine.Trial, submit bool) (engine.
 	return out, f.e.Wrap("submit a transaction", err)
 }
 
-func (f *front) try(ctx context.Context, t miner.Trial) (miner.Tried, error) {
+func (f *front) try(ctx context.Context, t miner.Trial) (miner.Tried, *miner.TrialRun, error) {
 	if err := f.catchUp(ctx); err != nil {
-		return miner.Tried{}, err
+		return miner.Tried{}, nil, err
 	}
-	tried, nonce, err := f.run(ctx, t)
+	tried, run, err := f.run(ctx, t)
+	if err != nil {
+		return tried, nil, err
+	}
+	nonce := run.Tx.Nonce()
 	// The sender's earlier ones may be in the client's pool, and not yet in the mirror. That may even have some that were replaced.
 	follows := nonce > tried.Nonce && nonce <= tried.Nonce+t.Earlier
-	if err == nil && tried.Ran && follows {
+	if tried.Ran && follows {
 		f.e.news.await(ctx, newsWait)
-		tried, _, err = f.run(ctx, t)
+		return f.run(ctx, t)
 	}
-	return tried, err
+	return tried, run, nil
 }
 
 // catchUp follows the client's head. Otherwise that happens only when a session opens, and users have its receipts before.
@@ -98,24 +102,23 @@ func (f *front) catchUp(ctx context.Context) error {
 	return f.e.follow(ctx, head.Hash)
 }
 
-// run also returns the transaction's nonce.
-func (f *front) run(ctx context.Context, t miner.Trial) (tried miner.Tried, nonce uint64, _ error) {
+func (f *front) run(ctx context.Context, t miner.Trial) (tried miner.Tried, _ *miner.TrialRun, _ error) {
 	select {
 	case f.places <- struct{}{}:
 		defer func() { <-f.places }()
 	case <-ctx.Done():
-		return tried, 0, context.Cause(ctx)
+		return tried, nil, context.Cause(ctx)
 	}
 	trial, err := f.e.miner.NewTrial(t)
 	if err != nil {
-		return tried, 0, err
+		return tried, nil, err
 	}
 	agreed, err := f.e.miner.AgreedState(t.BlockTime)
 	if err != nil {
-		return tried, 0, err
+		return tried, nil, err
 	}
 	tried, err = trial.RunOn(ctx, agreed, func() (*state.StateDB, error) { return f.open(ctx, agreed) })
-	return tried, trial.Tx.Nonce(), err
+	return tried, trial, err
 }
 
 // open gives each trial a reader of its own, so that it reads in batches, and waits for no other's round trips.
