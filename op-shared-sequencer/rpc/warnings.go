@@ -9,6 +9,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/crypto"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/abis"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 )
@@ -42,6 +43,13 @@ func turnedAway(f *Frame, router common.Address) bool {
 	return f.To == router && f.Error != "" && bytes.Equal(f.Output, notInExecution)
 }
 
+// expectsNoCode says whether a call may well go to an address without code: it is a signal or a line for the console, or our
+// contracts ask what an account or a token is.
+func expectsNoCode(f *Frame) bool {
+	_, logs := abis.Console(f)
+	return logs || f.To == synccall.Want || f.From == intent.Entry || f.From == intent.TokenBridge
+}
+
 // warnings name the calls of traced items that may have been meant for another chain, and have not left their own.
 func warnings(items []Item) (out []string) {
 	for chain, f := range frames(items) {
@@ -52,7 +60,7 @@ func warnings(items []Item) (out []string) {
 		case turnedAway(f, intent.RouterV2):
 			what = "a contract uses the second router, which needs an intent of version 2 or an item with sync"
 		// A proxy's address is a hash, so it cannot be told from any other without code.
-		case f.GasUsed == 0 && f.Error == "" && len(f.Input) >= 4 && f.To != synccall.Want:
+		case f.GasUsed == 0 && f.Error == "" && len(f.Input) >= 4 && !expectsNoCode(f):
 			what = fmt.Sprintf("%s calls %s at %s, which has no code, so nothing happens: if that is a proxy, deploy it with Sync.at or makeProxy", f.From, f.Input[:4], f.To)
 		default:
 			continue

@@ -87,6 +87,20 @@ func TestDecode(t *testing.T) {
 	require.ErrorIs(t, err, os.ErrNotExist)
 }
 
+// The signal's data begins with four zeros, which is also a selector of Seaport 1.6.
+func TestRouterSignalIsNoFunction(t *testing.T) {
+	known := app(t)
+	known.functions[[4]byte{}] = known.functions[[4]byte(buy)]
+	signal := common.BytesToAddress(crypto.Keccak256([]byte("SyncRouter.want")))
+	e := &client.Execution{Calls: []client.Frame{{Type: "STATICCALL", To: signal, Input: words(0, 902)}, {Type: "CALL", Input: words(0, 902)}}}
+	known.Decode(e)
+	require.Equal(t, []string{"", "buy(…)"}, []string{e.Calls[0].Function, e.Calls[1].Function})
+
+	var tree strings.Builder
+	WriteCalls(&tree, e.Calls[:1])
+	require.Equal(t, "  └─ the router's signal that it has no result for this call\n", tree.String())
+}
+
 func TestConsole(t *testing.T) {
 	for want, input := range map[string][]byte{
 		"":                encode("log()"),

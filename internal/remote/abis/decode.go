@@ -30,9 +30,11 @@ func (s *Set) Decode(e *client.Execution) {
 func (s *Set) frames(frames []client.Frame) {
 	for i := range frames {
 		f := &frames[i]
-		if line, ok := Console(f); ok {
+		switch line, logs := Console(f); {
+		case logs:
 			f.Function = "console.log: " + line
-		} else if len(f.Input) >= 4 && !strings.HasPrefix(f.Type, "CREATE") {
+		case f.To == routerSignal: // its data has no selector
+		case len(f.Input) >= 4 && !strings.HasPrefix(f.Type, "CREATE"):
 			s.call(f)
 		}
 		if f.Error != "" {

@@ -27,6 +27,9 @@ var predeploys = map[common.Address]string{
 	intent.Entry:       "SyncIntents",
 }
 
+// routerSignal is synccall.Want, by a call of which the routers tell the sequencer what they lack. It has no code.
+var routerSignal = common.BytesToAddress(crypto.Keccak256([]byte("SyncRouter.want")))
+
 // functions are those of the predeploys and of tokens, by selector.
 var functions = func() map[[4]byte]string {
 	const identifier = "(address,uint256,uint256,uint256,uint256)"
@@ -104,6 +107,9 @@ const maxResult = 64
 func describeCall(f *client.Frame) string {
 	if line, ok := Console(f); ok {
 		return "console.log: " + line
+	}
+	if f.To == routerSignal {
+		return "the router's signal that it has no result for this call"
 	}
 	data, wei := f.Input, f.Value.ToInt()
 	switch f.Type {
