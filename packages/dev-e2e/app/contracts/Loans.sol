@@ -7,7 +7,8 @@ import { Sync } from "@op-shared-sequencer/sdk/contracts/v2/Sync.sol";
 contract Vault {
     address immutable owner = msg.sender;
     address lenderOn901;
-    mapping(address => uint256) public free;
+    mapping(address => uint256) public deposits; // by account of 902
+    mapping(address => uint256) public free; // by account of 901
 
     modifier onlyLender() {
         (uint256 chain, address account) = Sync.sender();
@@ -21,7 +22,13 @@ contract Vault {
     }
 
     function deposit() external payable {
-        free[msg.sender] += msg.value;
+        deposits[msg.sender] += msg.value;
+    }
+
+    /// The depositor names its borrower, because its own address can have another owner on 901.
+    function pledge(address borrowerOn901, uint256 amount) external {
+        deposits[msg.sender] -= amount;
+        free[borrowerOn901] += amount;
     }
 
     function lock(address borrower, uint256 amount) external onlyLender {

@@ -79,8 +79,7 @@ contract Market is Lock {
     }
 
     function withdraw() external nonReentrant {
-        (, address user) = Sync.sender();
-        Ether.pay(msg.sender, clearCredit(user));
+        Ether.pay(msg.sender, clearCredit(msg.sender));
     }
 
     function burnGas() external pure {
@@ -210,15 +209,54 @@ contract App is Lock {
         Market(Sync.at(902, marketOn902)).pause(); // deploys the proxy if it is missing
     }
 
+    // #region owner
+    function redeemUnsafe() external {
+        Ether.pay(msg.sender, market.clearCredit(msg.sender)); // the credit of whoever has that address on 902
+    }
+
+    function redeem() external {
+        address user = Sync.ROUTER.proxyOf(block.chainid, msg.sender); // only the caller controls its proxy
+        Ether.pay(msg.sender, market.clearCredit(user));
+    }
+    // #endregion
+
+    // #region tip
+    function buyOnUnsafe(uint256 chain, address seller) external payable {
+        Market(Sync.at(chain, seller)).buy();
+        Sync.ROUTER.tip{ value: msg.value }(); // reverts if the chain is 901
+    }
+
+    function buyOn(uint256 chain, address seller) external payable {
+        Market(Sync.at(chain, seller)).buy();
+        if (chain == block.chainid) Ether.pay(msg.sender, msg.value);
+        else Sync.ROUTER.tip{ value: msg.value }();
+    }
+    // #endregion
+
+    function tryBuyOnUnsafe(uint256 chain, address seller) external returns (bool ok) {
+        (ok,) = Sync.tryCall(Sync.at(chain, seller), 200_000, abi.encodeCall(Market.buy, ())); // reverts if the chain is 901
+    }
+
+    function tryBuyOn(uint256 chain, address seller) external returns (bool ok) {
+        if (chain != block.chainid) {
+            (ok,) = Sync.tryCall(Sync.at(chain, seller), 200_000, abi.encodeCall(Market.buy, ()));
+        } else {
+            Sync.requireLocal(seller);
+            (ok,) = seller.call(abi.encodeCall(Market.buy, ()));
+        }
+    }
+
     // #region lock
     function cashOutUnsafe() external nonReentrant {
-        uint256 amount = market.credit(msg.sender);
+        address user = Sync.ROUTER.proxyOf(block.chainid, msg.sender);
+        uint256 amount = market.credit(user);
         Ether.pay(msg.sender, amount); // the recipient can now call market.withdraw()
-        market.clearCredit(msg.sender);
+        market.clearCredit(user);
     }
 
     function cashOut() external nonReentrant {
-        uint256 amount = market.clearCredit(msg.sender);
+        address user = Sync.ROUTER.proxyOf(block.chainid, msg.sender);
+        uint256 amount = market.clearCredit(user);
         Ether.pay(msg.sender, amount);
     }
     // #endregion
@@ -263,5 +301,23 @@ contract Stranger {
             (bool ok,) = app.call(calls[i]);
             if (ok) succeeded++;
         }
+    }
+}
+
+/// A contract wallet, which can have one address and different owners on two chains, as a Safe can.
+contract Wallet {
+    address public owner = msg.sender;
+
+    receive() external payable { }
+
+    function handOver(address next) external {
+        require(msg.sender == owner, "not the owner");
+        owner = next;
+    }
+
+    function run(address to, bytes calldata data) external payable {
+        require(msg.sender == owner, "not the owner");
+        (bool ok,) = to.call{ value: msg.value }(data);
+        require(ok, "the call has reverted");
     }
 }

@@ -18,6 +18,7 @@ async function deployed() {
   const lender = await a.viem.deployContract('Lender', [vault.address, keeper])
   await vault.write.setLender([lender.address])
   await vault.write.deposit({ value: parseEther('10') })
+  await vault.write.pledge([borrower, parseEther('10')])
   await helpers.setBalance(lender.address, parseEther('100'))
   return { vault, lender }
 }

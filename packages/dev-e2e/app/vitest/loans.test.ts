@@ -16,6 +16,7 @@ const vault = await deploy(b, Vault)
 const lender = await deploy(a, Lender, [vault.address, keeper])
 await vault.write.setLender([lender.address])
 await vault.write.deposit([], { value: parseEther('10') })
+await vault.write.pledge([borrower, parseEther('10')])
 await a.testClient.setBalance({ address: lender.address, value: parseEther('100') })
 
 // Every test starts from this state, on both chains.

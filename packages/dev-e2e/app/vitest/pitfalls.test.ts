@@ -2,9 +2,12 @@
 import { startDev } from '@op-shared-sequencer/sdk/dev'
 import { type Address, encodeFunctionData, erc20Abi, getContract, type Hash, parseAbi, parseEther } from 'viem'
 import { afterAll, beforeEach, expect, test } from 'vitest'
+import Lender from '../artifacts/contracts/Loans.sol/Lender.json' with { type: 'json' }
+import Vault from '../artifacts/contracts/Loans.sol/Vault.json' with { type: 'json' }
 import App from '../artifacts/contracts/Pitfalls.sol/App.json' with { type: 'json' }
 import Market from '../artifacts/contracts/Pitfalls.sol/Market.json' with { type: 'json' }
 import Stranger from '../artifacts/contracts/Pitfalls.sol/Stranger.json' with { type: 'json' }
+import Wallet from '../artifacts/contracts/Pitfalls.sol/Wallet.json' with { type: 'json' }
 import { deploy } from './deploy.js'
 
 const dev = await startDev({ onOutput() {} })
@@ -129,13 +132,74 @@ test('a low-level call to an undeployed proxy does nothing', async () => {
   expect(await other.read.paused()).toBe(true)
 })
 
+/** Deploys a wallet at one address on both chains. Alice owns it on 901, and Bob on 902. */
+async function walletOfTwoOwners() {
+  const [alice, bob] = [dev.accounts[7], dev.accounts[8]]
+  const deployOn = async (chain: typeof a) => {
+    const hash = await chain.walletClient.deployContract({ abi: Wallet.abi, bytecode: Wallet.bytecode as Hash, account: alice })
+    const { contractAddress } = await chain.publicClient.getTransactionReceipt({ hash })
+    return getContract({ abi: Wallet.abi, address: contractAddress!, client: chain.walletClient })
+  }
+  const [on901, on902] = [await deployOn(a), await deployOn(b)]
+  expect(on902.address).toBe(on901.address)
+  await on902.write.handOver([bob.address], { account: alice })
+  return {
+    address: on901.address,
+    asAlice: (to: Address, data: Hash) => on901.write.run([to, data], { account: alice }),
+    asBob: (to: Address, data: Hash, value = 0n) => on902.write.run([to, data], { account: bob, value }),
+  }
+}
+
+test('the same address can have another owner', async () => {
+  const wallet = await walletOfTwoOwners()
+  await wallet.asBob(market.address, encodeFunctionData({ abi: Market.abi, functionName: 'deposit', args: [wallet.address] }), ether)
+  for (const safe of ['redeem', 'cashOut']) await wallet.asAlice(app.address, callOf(safe))
+  expect([await etherOn901(wallet.address), await market.read.credit([wallet.address])]).toEqual([0n, ether])
+
+  await wallet.asAlice(app.address, callOf('redeemUnsafe'))
+  expect([await etherOn901(wallet.address), await market.read.credit([wallet.address])]).toEqual([ether, 0n])
+})
+
+test("the manual's lender takes only collateral that was pledged to the borrower", async () => {
+  const wallet = await walletOfTwoOwners()
+  const vault = await deploy(b, Vault)
+  const lender = await deploy(a, Lender, [vault.address, payee])
+  await vault.write.setLender([lender.address])
+  await a.testClient.setBalance({ address: lender.address, value: ether })
+  const borrow = encodeFunctionData({ abi: Lender.abi, functionName: 'borrow', args: [ether] })
+
+  await wallet.asBob(vault.address, encodeFunctionData({ abi: Vault.abi, functionName: 'deposit' }), 2n * ether)
+  await expect(wallet.asAlice(lender.address, borrow)).rejects.toThrow()
+  expect(await etherOn901(wallet.address)).toBe(0n)
+
+  await wallet.asBob(vault.address, encodeFunctionData({ abi: Vault.abi, functionName: 'pledge', args: [wallet.address, 2n * ether] }))
+  await wallet.asAlice(lender.address, borrow)
+  expect(await etherOn901(wallet.address)).toBe(ether)
+})
+
+test('tip and tryCall revert when the call stays on its own chain', async () => {
+  const local = await deploy(a, Market)
+  await expect(app.write.buyOnUnsafe([901n, local.address], { value: 5n })).rejects.toThrow('tip')
+  await expect(app.write.tryBuyOnUnsafe([901n, local.address])).rejects.toThrow(/SameChain|its own chain/)
+
+  for (const [chain, seller] of [[901n, local], [902n, market]] as const) {
+    await app.write.buyOn([chain, seller.address], { value: 5n })
+    await app.write.tryBuyOn([chain, seller.address])
+    expect(await seller.read.sold()).toBe(2n)
+  }
+})
+
+test('requireLocal refuses a wallet, so it is not for recipients', async () => {
+  await expect(app.write.sweep([payee, 1n])).rejects.toThrow(/NoCode|no contract/)
+})
+
 test.for([
   ['cashOutUnsafe', 2n * ether],
   ['cashOut', ether],
 ] as const)('a reentrancy lock holds on one chain: %s', async ([name, paid]) => {
-  await market.write.deposit([stranger.address], { value: ether })
-  await stranger.write.run([app.address, callOf(name)])
   const proxy = await router.read.proxyOf([901n, stranger.address])
+  await market.write.deposit([proxy], { value: ether })
+  await stranger.write.run([app.address, callOf(name)])
   expect((await etherOn901(stranger.address)) + (await etherOn902(proxy))).toBe(paid)
 })
 
