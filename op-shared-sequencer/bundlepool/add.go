@@ -45,8 +45,8 @@ func (p *Pool) add(b *sequence.Bundle, measure *fees.Measure, height *uint64) (c
 		return e.Hash, nil
 	}
 	e.setMeasure(measure)
-	cheap, never := p.admission.askChains(e)
-	e.runnable = e.next && len(cheap) == 0
+	found := p.admission.askChains(e)
+	e.runnable = e.next && len(found.cheap) == 0
 	outbid := p.admission.outbidInMempool(e)
 
 	p.mu.Lock()
@@ -70,8 +70,12 @@ func (p *Pool) add(b *sequence.Bundle, measure *fees.Measure, height *uint64) (c
 		return common.Hash{}, fmt.Errorf("%w: %s", ErrCancelled, e.Hash)
 	}
 	// The bundle's own blocks may have used the nonces of one that was undone, and made its transactions public.
-	if never != nil && (r == nil || r.undone == 0) {
-		return common.Hash{}, never
+	neverRan := r == nil || r.undone == 0
+	if found.never != nil && neverRan {
+		return common.Hash{}, found.never
+	}
+	if err := p.checkWhole(e); err != nil {
+		return common.Hash{}, err
 	}
 	if err := p.replace(e); err != nil {
 		return common.Hash{}, err
@@ -80,7 +84,7 @@ func (p *Pool) add(b *sequence.Bundle, measure *fees.Measure, height *uint64) (c
 	if r != nil && !r.entry.sendersDeferred { // they are counted as seen, and a contract's answer can change
 		e.Senders = r.entry.Senders
 	}
-	repeated := p.repeatedItems(e, cheap, r != nil)
+	repeated := p.repeatedItems(e, found.cheap, r != nil)
 	if err := p.takePlace(e, repeated); err != nil {
 		return common.Hash{}, err
 	}
@@ -89,6 +93,9 @@ func (p *Pool) add(b *sequence.Bundle, measure *fees.Measure, height *uint64) (c
 	}
 	if r == nil {
 		r = new(record)
+	}
+	if neverRan {
+		r.public = found.public
 	}
 	p.arrivals++
 	e.Arrival = p.arrivals

@@ -50,7 +50,8 @@
 //	nonces.go    bundles that can never run because a nonce of theirs is used
 //	reserved.go  transactions that must not run without their bundle
 //	withheld.go  those of them that are in a page which has yet to be read
-//	dropped.go   wallets' transactions that were undone, and must never run
+//	dropped.go   transactions of undone bundles, which mempools must drop
+//	whole.go     no other bundle runs a part of an undone one
 //	snapshot.go, frame.go, file.go  what is stored
 //	store.go, copy.go, save.go, compact.go, load.go  how it is written and read
 //	senders.go   which senders a start does not recover
@@ -88,7 +89,8 @@
 // replaced blocks back into its transaction pool. Reserved lists what a pool fill has to leave out:
 //
 //   - The transactions of every bundle of which an execution was replaced, those of its relay steps
-//     included, until the bundle is settled or forgotten. An undone wallet transaction is not forgotten while its nonce is free.
+//     included, until the bundle is settled or forgotten. An undone bundle is not forgotten while the nonce of an unmarked
+//     transaction of its own is free. What was public before it ran is not reserved once it is undone.
 //   - The transactions of every bundle that was executed in the slot that is filled, or in a later
 //     one. Such an execution is not in the block below. Either it was replaced already, or Replaced is
 //     still to be called: after an L1 reorg, or when a slot that was agreed on in part is given up. An

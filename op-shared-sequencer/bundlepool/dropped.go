@@ -5,13 +5,49 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/mark"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
-// A wallet hears that its undone transaction was dropped, and cost nothing. But the reorg has put it into mempools, which keep it
-// for ever and pass it to each other, and other operators may not have given it up yet. The rules here keep that promise.
+// A reorg puts the transactions of an undone bundle into mempools, which keep them for ever and pass them to each other, and
+// anybody may have read them in the replaced blocks. Yet none of them may run alone, and a wallet hears that its transaction was
+// dropped, and cost nothing. The rules here keep those promises.
 
-func (r *record) isDropped() bool { return r.state == Undone && IsWalletTx(r.entry.Bundle) }
+// wasPublic says that an item's transaction could run alone before its bundle did, as the target of a backrun can. That is no
+// reason to run a wallet's, whose sender hears that it was dropped.
+func (r *record) wasPublic(item int) bool {
+	if IsWalletTx(r.entry.Bundle) {
+		return false
+	}
+	return slices.Contains(r.public, uint64(item)) || item == 0 && r.entry.followsItem()
+}
+
+// hasLost says that a chain's block of the bundle's last execution was replaced.
+func (r *record) hasLost(chain sequence.ChainID) bool { return slices.Contains(r.replacedOn, chain) }
+
+// exposed says that a reorg has published an item's transaction, and that only this pool keeps it from running alone.
+func (r *record) exposed(item int) bool {
+	tx := r.entry.Transactions[item]
+	if tx == nil || mark.Has(tx) {
+		return false
+	}
+	return r.hasLost(r.entry.Bundle.Items[item].Chain) && !r.wasPublic(item)
+}
+
+// dropped lists the items whose transactions are given up, and must never run without the others.
+func (r *record) dropped() (items []int) {
+	if r.state != Undone {
+		return nil
+	}
+	for i := range r.entry.Transactions {
+		if r.exposed(i) {
+			items = append(items, i)
+		}
+	}
+	return items
+}
+
+func (r *record) isDropped() bool { return len(r.dropped()) > 0 }
 
 // outlived says that no leader runs a wallet's transaction again that has lost its blocks: the set has passed its expiry. The
 // pool's own slot does not tell, as each operator takes that back at another moment of a reorg.
@@ -25,27 +61,31 @@ func (m *memory) outlived(r *record) bool {
 // othersMayRun says that a wallet's transaction is undone here, and another leader may still run it.
 func (m *memory) othersMayRun(r *record) bool {
 	outbid := r.replacedBy != common.Hash{}
-	return m.shared && r.isDropped() && !outbid && r.entry.Bundle.Expiry >= m.tally.Highest
+	isUndone := r.state == Undone && IsWalletTx(r.entry.Bundle)
+	return m.shared && isUndone && !outbid && r.entry.Bundle.Expiry >= m.tally.Highest
 }
 
-// Dropped lists a chain's wallet transactions that are undone, in the order of their hashes. They are among those of Reserved, and
-// a mempool should drop them too.
+// Dropped lists a chain's transactions of undone bundles, in the order of their hashes, but those that were public before. They are
+// among those of Reserved, and a mempool should drop them too.
 func (p *Pool) Dropped(chain sequence.ChainID) (out []common.Hash) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, r := range p.reserved.replaced {
-		if r.isDropped() && r.entry.Bundle.Items[0].Chain == chain {
-			out = append(out, r.entry.Transactions[0].Hash())
+		for _, i := range r.dropped() {
+			if id := r.entry.chainTx(i); id.Chain == chain {
+				out = append(out, id.Tx)
+			}
 		}
 	}
 	slices.SortFunc(out, common.Hash.Cmp)
-	return out
+	return slices.Compact(out)
 }
 
 func (m *memory) pastRetention(r *record) bool { return r.endedAt+m.cfg.UndoneRetention < m.slot }
 
-// reviewDropped forgets the dropped transactions whose retention is over and whose nonces are used, and keeps the others for
-// another retention. Beyond MaxFinished or MaxFinishedSize it also forgets those that this node's mempool lacks. It takes the lock.
+// reviewDropped forgets the undone bundles whose retention is over and whose dropped transactions' nonces are used, and keeps the
+// others for another retention. Beyond MaxFinished or MaxFinishedSize it also forgets those that this node's mempools lack.
+// It takes the lock.
 func (p *Pool) reviewDropped() {
 	p.mu.Lock()
 	due, kept, keptBytes := p.dueForReview()
@@ -53,30 +93,34 @@ func (p *Pool) reviewDropped() {
 	if len(due) == 0 {
 		return
 	}
-	txs := make([]Sent, len(due))
-	for i, e := range due {
-		own, _ := e.withSenders().questions()
-		txs[i] = own[0]
+	var txs []Sent
+	for _, d := range due {
+		senders := d.entry.withSenders().Senders
+		for _, i := range d.items {
+			id := d.entry.chainTx(i)
+			txs = append(txs, Sent{id.Chain, id.Tx, senders[i]})
+		}
 	}
-	known := p.cfg.Known(txs)
+	answers := p.cfg.Known(txs)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for i, k := range known {
-		r := p.active[due[i].Hash]
-		if r == nil || !r.isDropped() {
+	for _, d := range due {
+		known := answers[:len(d.items)]
+		answers = answers[len(d.items):]
+		r := p.active[d.entry.Hash]
+		if r == nil || !slices.Equal(r.dropped(), d.items) {
 			continue
 		}
-		nonceIsFree := k.Nonce <= r.entry.Transactions[0].Nonce()
-		answered := k.Balance != nil
 		crowded := kept > p.cfg.MaxFinished || keptBytes > p.cfg.MaxFinishedSize
-		crowdedOut := crowded && answered && !k.Public
-		if nonceIsFree && !crowdedOut {
+		if d.mayStillRun(known, crowded) {
 			r.endedAt = p.slot
+			r.keptLonger = true
 			p.touch(r)
 			continue
 		}
 		// After a reorg an engine keeps its old head until it gets another block. That head may have the transaction itself.
-		if k.At <= r.endedAt+p.cfg.UndoneRetention {
+		onOldBranch := func(k Known) bool { return k.At <= r.endedAt+p.cfg.UndoneRetention }
+		if slices.ContainsFunc(known, onOldBranch) {
 			continue
 		}
 		kept--
@@ -86,17 +130,39 @@ func (p *Pool) reviewDropped() {
 	}
 }
 
-// dueForReview also counts all dropped transactions, and their bytes.
-func (m *memory) dueForReview() (due []*Entry, all, bytes int) {
+// droppedItems are those of one bundle.
+type droppedItems struct {
+	entry *Entry
+	items []int
+}
+
+// mayStillRun takes what the chains know of each item.
+func (d droppedItems) mayStillRun(known []Known, crowded bool) bool {
+	for i, k := range known {
+		nonceIsFree := k.Nonce <= d.entry.Transactions[d.items[i]].Nonce()
+		answered := k.Balance != nil
+		crowdedOut := crowded && answered && !k.Public
+		if nonceIsFree && !crowdedOut {
+			return true
+		}
+	}
+	return false
+}
+
+// dueForReview also counts all bundles with dropped transactions, and their bytes.
+func (m *memory) dueForReview() (due []droppedItems, all, size int) {
+	asked := 0
 	for _, r := range m.reserved.replaced {
-		if !r.isDropped() {
+		items := r.dropped()
+		if len(items) == 0 {
 			continue
 		}
 		all++
-		bytes += r.entry.Size
-		if m.pastRetention(r) && len(due) < maxWeeded {
-			due = append(due, r.entry)
+		size += r.entry.Size
+		if m.pastRetention(r) && asked < maxWeeded {
+			due = append(due, droppedItems{r.entry, items})
+			asked += len(items)
 		}
 	}
-	return due, all, bytes
+	return due, all, size
 }

@@ -51,6 +51,7 @@ var (
 	ErrVersion      = errors.New("needs a later protocol version")
 	ErrSandwich     = errors.New("stands before a public transaction")
 	ErrMark         = errors.New("marked for another bundle")
+	ErrUndone       = errors.New("part of an undone bundle")
 	ErrEnvelope     = errors.New("invalid envelope")
 	ErrEpoch        = errors.New("wrong key")
 	ErrUnfunded     = errors.New("sender without funds")
@@ -107,6 +108,7 @@ var reasons = []struct {
 	{ErrVersion, "version"},
 	{ErrSandwich, "sandwich"},
 	{ErrMark, "mark"},
+	{ErrUndone, "undone"},
 	{ErrEnvelope, "envelope"},
 	{ErrEpoch, "epoch"},
 	{ErrUnfunded, "unfunded"},

@@ -150,6 +150,7 @@ func (m *memory) enter(r *record, s State) {
 // index adds a bundle in a state to all that it is found by.
 func (m *memory) index(r *record, s State) {
 	r.state = s
+	r.keptLonger = false
 	m.archivable.add(r)
 	if s.Final() {
 		r.endedAt = m.slot

@@ -13,7 +13,7 @@ func TestReason(t *testing.T) {
 	for _, err := range []error{
 		ErrPoolFull, ErrSenderLimit, ErrEmpty, ErrTooManyItems, ErrTooLarge, ErrExpired, ErrTooFarAhead, ErrUnknownChain, ErrMalformed,
 		ErrTxType, ErrWrongChain, ErrSignature, ErrDuplicate, ErrNonceOrder, ErrGas, ErrRelay, ErrInvalidTx, ErrTerms, ErrCancelled, ErrUnderpriced,
-		ErrNonceUsed, ErrFollows, ErrSandwich, ErrVersion, ErrEnvelope, ErrEpoch, ErrUnfunded, ErrMark,
+		ErrNonceUsed, ErrFollows, ErrSandwich, ErrVersion, ErrEnvelope, ErrEpoch, ErrUnfunded, ErrMark, ErrUndone,
 	} {
 		r := Reason(fmt.Errorf("bundle: %w", err))
 		require.NotEmpty(t, r, err)

@@ -147,12 +147,10 @@ func (m *model) expectAdd(t *rapid.T, b *sequence.Bundle) error {
 // advance goes on mostly, and at times back, as after a reorg.
 func (m *model) advance(t *rapid.T) {
 	m.slot = sequence.Slot(int64(m.slot) + rapid.SampledFrom([]int64{1, 1, 1, 2, 5, -1, -3}).Draw(t, "slots"))
-	for h, b := range m.known {
+	for _, b := range m.known {
 		switch {
 		case b.state == Pending && m.last(b) < m.slot:
 			m.end(b, Expired)
-		case b.state == Undone && b.ended+modelConfig.UndoneRetention < m.slot:
-			delete(m.known, h)
 		case b.state != Pending && b.state != Executed && b.state != Undone && b.ended+modelConfig.Retention < m.slot:
 			b.mayGo = true
 		}

@@ -73,14 +73,21 @@ func (e *Entry) neverRuns(item int, k Known) *InvalidError {
 	return e.sandwiches(item, k)
 }
 
-// askChains finds out which transactions of a bundle that arrives are public, or cannot be paid for by their senders, by
-// item; and why it can never run. It is called without the lock, as it takes a moment.
-func (a *admission) askChains(e *Entry) (cheap []uint64, never *InvalidError) {
+// findings are what the chains say of a bundle that arrives.
+type findings struct {
+	cheap  []uint64      // items whose transactions are public, or cannot be paid for by their senders
+	public []uint64      // items whose transactions wait in a mempool
+	never  *InvalidError // why it can never run
+}
+
+// askChains is called without the lock, as it takes a moment.
+func (a *admission) askChains(e *Entry) (f findings) {
 	if in := e.Bundle.Intent(); in != nil {
-		return a.askRouter(e, in)
+		f.cheap, f.never = a.askRouter(e, in)
+		return f
 	}
 	if a.cfg.Known == nil {
-		return nil, nil
+		return f
 	}
 	txs, items := e.questions()
 	known := a.cfg.Known(txs)
@@ -96,16 +103,19 @@ func (a *admission) askChains(e *Entry) (cheap []uint64, never *InvalidError) {
 		e.next = k.Balance != nil && k.Nonce == e.Transactions[items[i]].Nonce()
 		// A gateway that has measured it has seen the agreed balance, which is newer.
 		if k.Balance != nil && e.measure == nil && k.Balance.Cmp(cost[chainAccount{txs[i].Chain, txs[i].Sender}]) < 0 {
-			cheap = append(cheap, uint64(items[i]))
+			f.cheap = append(f.cheap, uint64(items[i]))
 		}
 		if k.Public || items[i] == 0 && e.followsItem() { // bundles may be faster than what they follow
-			cheap = append(cheap, uint64(items[i]))
+			f.cheap = append(f.cheap, uint64(items[i]))
 		}
-		if never == nil {
-			never = e.neverRuns(items[i], k)
+		if k.Public {
+			f.public = append(f.public, uint64(items[i]))
+		}
+		if f.never == nil {
+			f.never = e.neverRuns(items[i], k)
 		}
 	}
-	return cheap, never
+	return f
 }
 
 // maxWeeded is how many transactions Weed asks about at a time.

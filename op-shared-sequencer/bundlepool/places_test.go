@@ -210,14 +210,16 @@ func TestRestoreWithoutRepeats(t *testing.T) {
 // A pool that has ended all its bundles and forgotten them keeps nothing of them.
 func TestForgottenTransactions(t *testing.T) {
 	t.Parallel()
-	p := newPool(Config{Retention: 5, UndoneRetention: 5})
+	chains := new(chainsKnow)
+	p := newPool(Config{Retention: 5, UndoneRetention: 5, Known: chains.known})
 	e := add(t, p, bundle(now+2, transfer("alice", chainA, 0)))
 	add(t, p, bundle(now+3, transfer("alice", chainA, 0), transfer("bob", chainB, 0)))
 	require.NoError(t, p.Done(e.Hash, executed(e, now, 3, "")))
 	p.Advance(now + 4)
 	p.Replaced(chainA, 3)
 	require.Len(t, p.seen, 2)
-	p.Advance(now + 20)
+	chains.nonces = map[common.Address]uint64{alice: 1}
+	passADay(p, chains)
 	require.Empty(t, p.seen)
 	require.Empty(t, p.waiting.places)
 }

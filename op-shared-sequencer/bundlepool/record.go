@@ -44,11 +44,13 @@ type record struct {
 
 	arrivedIn sequence.Slot    // 0 after a restart
 	repeated  []uint64         // items whose transactions were not new when it was sent, or not paid for
+	public    []uint64         // items whose transactions waited in a mempool then, before any block had the bundle
 	placesOf  []common.Address // accounts whose places it takes while it waits
 	worth     *big.Int         // what those pay the sequencer at most, in wei
 	outbid    *common.Hash     // what it replaces in the mempool, or zero; nil after a restart
 
 	endedAt    sequence.Slot
+	keptLonger bool   // its retention has passed, and it is known only for what it has dropped
 	endNumber  uint64 // its place in finishedBundles.queue
 	replacedBy common.Hash
 

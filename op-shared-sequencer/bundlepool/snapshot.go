@@ -76,7 +76,7 @@ type storedRecord struct {
 	ReplacedOn   []sequence.ChainID
 	UndoneAt     sequence.Slot
 	Repeated     []uint64 `rlp:"optional"` // ascending; in files of older versions there is none
-	Public       []uint64 `rlp:"optional"` // of the fourth format; its items are in Repeated too
+	Public       []uint64 `rlp:"optional"` // ascending; v0.1.6 neither reads nor writes it
 	ReplacedBy   []byte   `rlp:"optional"` // hash
 	Standing     standing `rlp:"optional"` // from protocol version 2 on, as is the next
 	Since        uint64   `rlp:"optional"`
@@ -147,7 +147,8 @@ func (r *record) storedState() storedRecord {
 	t := storedRecord{
 		Arrival: r.entry.Arrival, State: string(r.state), Attempts: r.attempts,
 		Undone: r.undone, Slot: r.slot, EndedAt: r.endedAt, PutOff: r.putOff, Timeouts: r.timeouts, FormerRelays: r.formerRelays,
-		ReplacedOn: r.replacedOn, UndoneAt: r.undoneAt, Repeated: r.repeated, Failure: r.failure.stored(), Standing: r.standing, Since: r.since,
+		ReplacedOn: r.replacedOn, UndoneAt: r.undoneAt, Repeated: r.repeated, Public: r.public, Failure: r.failure.stored(),
+		Standing: r.standing, Since: r.since,
 	}
 	if r.replacedBy != (common.Hash{}) {
 		t.ReplacedBy = r.replacedBy[:]
@@ -249,7 +250,7 @@ func (t *storedRecord) record(e *Entry) (*record, error) {
 		entry: e, state: State(t.State), attempts: t.Attempts, undone: t.Undone,
 		slot: t.Slot, endedAt: t.EndedAt, putOff: t.PutOff, timeouts: t.Timeouts, formerRelays: t.FormerRelays,
 		replacedOn: t.ReplacedOn, undoneAt: t.UndoneAt, repeated: t.Repeated, replacedBy: common.BytesToHash(t.ReplacedBy),
-		standing: t.Standing, since: t.Since,
+		public: t.Public, standing: t.Standing, since: t.Since,
 	}
 	for _, it := range t.Items {
 		if it.Item >= uint64(len(b.Items)) {

@@ -140,7 +140,7 @@ func alwaysInvalid(err error) bool {
 	for _, may := range []error{
 		bundlepool.ErrExpired, bundlepool.ErrTooFarAhead, bundlepool.ErrUnknownChain,
 		bundlepool.ErrTooManyItems, bundlepool.ErrTooLarge, bundlepool.ErrGas, bundlepool.ErrNonceUsed,
-		bundlepool.ErrFollows, bundlepool.ErrSandwich, bundlepool.ErrVersion,
+		bundlepool.ErrFollows, bundlepool.ErrSandwich, bundlepool.ErrVersion, bundlepool.ErrUndone,
 	} {
 		if errors.Is(invalid.Kind, may) {
 			return false

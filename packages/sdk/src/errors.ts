@@ -25,6 +25,7 @@ export const bundleFaults = [
   'version',
   'sandwich',
   'mark',
+  'undone',
   'envelope',
   'epoch',
   'unfunded',
