@@ -1,6 +1,7 @@
 package ethrpc
 
 import (
+	"bytes"
 	"encoding/json"
 	"slices"
 
@@ -19,6 +20,13 @@ func Given(args []any) []any {
 		args = args[:len(args)-1]
 	}
 	return args
+}
+
+// DecodeKnown is json.Unmarshal, but refuses by name a field that the value has no place for.
+func DecodeKnown(data []byte, into any) error {
+	decoder := json.NewDecoder(bytes.NewReader(data))
+	decoder.DisallowUnknownFields()
+	return decoder.Decode(into)
 }
 
 // Names says whether a block param is one of some tags, also in the form of EIP-1898.

@@ -22,16 +22,6 @@ const maxPreviewed = 256
 // codeHalted is eth_simulateV1's, for a call that has failed without a revert.
 const codeHalted = -32015
 
-// previewOptions are those of eth_simulateV1.
-type previewOptions struct {
-	BlockStateCalls []struct {
-		BlockOverrides param
-		StateOverrides pinned.Overrides
-		Calls          []param
-	}
-	TraceTransfers, Validation, ReturnFullTransactions bool
-}
-
 func notPreviewed(name string) error {
 	return ethrpc.Invalid("a call reaches another chain, and eth_simulateV1 of such calls takes no %s: leave that out", name)
 }
@@ -59,10 +49,11 @@ func (s *server) preview(ctx context.Context, options, block param) (out []map[s
 
 // readPreview refuses by name what a preview would have to ignore.
 func (s *server) readPreview(options param) (blocks []pinned.PreviewBlock, _ error) {
-	var given previewOptions
+	var given simulation[pinned.Overrides]
+	if err := ethrpc.DecodeKnown(*options, &given); err != nil {
+		return nil, ethrpc.Invalid("a call reaches another chain, and eth_simulateV1 then takes only what it can read: %v", err)
+	}
 	switch {
-	case !decodes(options, &given):
-		return nil, errUnreadable
 	case given.Validation:
 		return nil, notPreviewed("validation")
 	case given.TraceTransfers:
@@ -71,7 +62,7 @@ func (s *server) readPreview(options param) (blocks []pinned.PreviewBlock, _ err
 		return nil, notPreviewed("returnFullTransactions")
 	}
 	count := 0
-	for _, b := range given.BlockStateCalls {
+	for _, b := range given.Blocks {
 		count += len(b.Calls)
 		switch {
 		case count > maxPreviewed:

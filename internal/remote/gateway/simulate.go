@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"reflect"
 	"strings"
 
@@ -22,6 +23,29 @@ func encoded(decoded any) param {
 }
 
 var errNotFollowed = ethrpc.Invalid("a call reaches another chain, which this method does not follow: use eth_simulateV1, eth_call or debug_traceCall for it")
+
+// simulation is the request of eth_simulateV1. Decoding and encoding it gives each of its spellings one form.
+type simulation[Overrides any] struct {
+	Blocks []struct {
+		BlockOverrides param     `json:"blockOverrides,omitempty"`
+		StateOverrides Overrides `json:"stateOverrides,omitempty"`
+		Calls          []param   `json:"calls,omitempty"`
+	} `json:"blockStateCalls"`
+	TraceTransfers         bool `json:"traceTransfers,omitempty"`
+	Validation             bool `json:"validation,omitempty"`
+	ReturnFullTransactions bool `json:"returnFullTransactions,omitempty"`
+}
+
+// simulatedGas is what a remote call changes in the result of eth_simulateV1.
+type simulatedGas []struct {
+	Number hexutil.Uint64
+	Calls  []struct{ GasUsed hexutil.Uint64 }
+}
+
+// notSearched is for a request that the client has accepted. Its answer may be wrong, if a call is remote.
+func notSearched(err error) error {
+	return ethrpc.Invalid("the gateway cannot look for calls to other chains in this request: give it in the standard form (%v)", err)
+}
 
 // heavily counts a user's trace or simulation, and has it answered within a place.
 func (s *server) heavily(ctx context.Context, answer func() (json.RawMessage, error)) (out json.RawMessage, _ error) {
@@ -54,27 +78,30 @@ func (m *eth) SimulateV1(ctx context.Context, options, block param) (any, error)
 // simulateV1 returns errNotFollowed if a call reaches another chain, for which the client reports a revert. It finds that as
 // simulate does.
 func (m *eth) simulateV1(ctx context.Context, options, block param) (out json.RawMessage, _ error) {
-	const method, list, state = "eth_simulateV1", "blockStateCalls", "stateOverrides"
-	err := m.chain.Ask(ctx, &out, method, options, block)
-	var (
-		fields       map[string]param
-		blocks       []map[string]param
-		given        overrides
-		usual, burnt []struct {
-			Number hexutil.Uint64
-			Calls  []struct{ GasUsed hexutil.Uint64 }
-		}
-	)
-	if err != nil || !m.Pool.Brackets(m.chain.ID) || !decodes(&out, &usual) || !decodes(options, &fields) || !decodes(fields[list], &blocks) ||
-		min(len(usual), len(blocks)) == 0 || blocks[0] == nil {
+	const method = "eth_simulateV1"
+	if err := m.chain.Ask(ctx, &out, method, options, block); err != nil || !m.Pool.Brackets(m.chain.ID) {
 		return out, err
 	}
-	decodes(blocks[0][state], &given)
-	blocks[0][state] = encoded(given.with(synccall.Want, "code", "0xfe"))
-	if fields[list] = encoded(blocks); block == nil || ethrpc.Names(block, gethrpc.LatestBlockNumber, gethrpc.SafeBlockNumber, gethrpc.FinalizedBlockNumber) { // which may be another by now
+	var usual, burnt simulatedGas
+	if err := json.Unmarshal(out, &usual); err != nil {
+		return nil, fmt.Errorf("the client's answer to %s cannot be read: %w", method, err)
+	}
+	if len(usual) == 0 || options == nil {
+		return out, nil
+	}
+	var burning simulation[overrides]
+	if err := json.Unmarshal(*options, &burning); err != nil {
+		return nil, notSearched(err)
+	}
+	for i := range burning.Blocks {
+		state := &burning.Blocks[i].StateOverrides
+		*state = state.with(synccall.Want, "code", "0xfe")
+	}
+	mayHaveMoved := block == nil || ethrpc.Names(block, gethrpc.LatestBlockNumber, gethrpc.SafeBlockNumber, gethrpc.FinalizedBlockNumber)
+	if mayHaveMoved {
 		block = encoded(usual[0].Number - 1)
 	}
-	err = m.chain.Ask(ctx, &burnt, method, fields, block)
+	err := m.chain.Ask(ctx, &burnt, method, burning, block)
 	if err != nil && !strings.Contains(err.Error(), "gas") {
 		return nil, err
 	} else if !reflect.DeepEqual(usual, burnt) { // also if the later calls have no gas left
@@ -95,8 +122,11 @@ func (m *eth) callMany(ctx context.Context, bundles, at, state param) (out json.
 		where struct{ BlockNumber param }
 		calls []param
 	)
-	if err != nil || !m.Pool.Brackets(m.chain.ID) || !decodes(bundles, &given) {
+	if err != nil || !m.Pool.Brackets(m.chain.ID) || bundles == nil {
 		return out, err
+	}
+	if err := json.Unmarshal(*bundles, &given); err != nil {
+		return nil, notSearched(err)
 	}
 	for _, b := range given {
 		calls = append(calls, b.Transactions...)

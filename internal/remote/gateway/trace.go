@@ -28,11 +28,16 @@ type traceOptions struct {
 	} `json:"tracerConfig"`
 	State  param `json:"stateOverrides,omitempty"`
 	Header param `json:"blockOverrides,omitempty"`
+	// TxIndex would have a call run inside of a block, where the gateway cannot follow it.
+	TxIndex param `json:"txIndex,omitempty"`
 }
 
 func (o *traceOptions) check() error {
 	if o == nil || o.Tracer != "callTracer" {
 		return ethrpc.Invalid(`expected the option {"tracer": "callTracer"}: the gateway runs no other tracer`)
+	}
+	if o.TxIndex != nil {
+		return ethrpc.Invalid("the gateway traces a call only after a whole block: leave out txIndex")
 	}
 	return nil
 }

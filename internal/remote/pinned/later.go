@@ -14,14 +14,21 @@ import (
 
 // These methods build a preview's blocks on top of a sealed one.
 
-// advance begins the chain's next block. Its roots and bloom filter stay empty.
+// secondsApart is the time between two blocks of eth_simulateV1, on any chain.
+const secondsApart = 12
+
+// advance begins the chain's next block as eth_simulateV1 does, so that a call sees the same one whether or not it is remote.
+// Its roots and bloom filter stay empty.
 func (b *block) advance() {
 	parent, hash := b.header, b.header.Hash()
 	b.hashes[parent.Number.Uint64()] = hash
 	b.header = types.CopyHeader(parent)
 	b.header.ParentHash = hash
 	b.header.Number = new(big.Int).Add(parent.Number, common.Big1)
-	b.header.Time += b.blockTime
+	b.header.Time += secondsApart
+	b.header.BaseFee = new(big.Int) // which is the price of its calls too
+	b.header.MixDigest = common.Hash{}
+	b.header.ParentBeaconRoot = new(common.Hash)
 	b.header.Root, b.header.TxHash, b.header.ReceiptHash = common.Hash{}, common.Hash{}, common.Hash{}
 	b.header.Bloom, b.header.GasUsed = types.Bloom{}, 0
 }

@@ -9,6 +9,8 @@ import (
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/holiman/uint256"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ethrpc"
 )
 
 // Override is an account in the state overrides of eth_call. What is nil stays.
@@ -18,6 +20,12 @@ type Override struct {
 	Code                    *hexutil.Bytes
 	State, StateDiff        map[common.Hash]common.Hash
 	MovePrecompileToAddress *common.Address
+}
+
+// UnmarshalJSON refuses a field that would be ignored.
+func (o *Override) UnmarshalJSON(data []byte) error {
+	type fields Override
+	return ethrpc.DecodeKnown(data, (*fields)(o))
 }
 
 // Overrides are by account.

@@ -1,6 +1,7 @@
 package synccall_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"math/big"
 	"math/rand"
@@ -15,6 +16,7 @@ import (
 	"github.com/ethereum/go-ethereum/params"
 	"github.com/stretchr/testify/require"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags"
 )
@@ -169,6 +171,8 @@ func TestWhatPreviewsRefuse(t *testing.T) {
 		"validation":        func(options, _, call object) { options["validation"], call["maxFeePerGas"] = true, "0x3b9aca00" },
 		"traceTransfers":    func(options, _, _ object) { options["traceTransfers"] = true },
 		"blockOverrides":    func(_, block, _ object) { block["blockOverrides"] = object{"prevRandao": common.Hash{1}} },
+		`"storage"`:         func(_, block, _ object) { block["stateOverrides"] = object{counter.Hex(): object{"storage": object{}}} },
+		`"blockOverride"`:   func(_, block, _ object) { block["blockOverride"] = object{"time": "0xffffffff"} },
 		"gasPrice":          func(_, _, call object) { call["gasPrice"] = "0x1" },
 		"16777216":          func(_, _, call object) { call["gas"] = "0x1000001" },
 		"at most 256 calls": func(_, block, call object) { block["calls"] = slices.Repeat([]object{call}, 257) },
@@ -188,4 +192,51 @@ func TestWhatPreviewsRefuse(t *testing.T) {
 	}
 	blocks := must(n.simulate(chainA, inBlocks([]object{{"to": enginetest.Fail}, {"to": refuses}}), "latest"))
 	require.Equal(t, blocks[0].Calls[0].Error, blocks[0].Calls[1].Error, "the callee's revert")
+}
+
+// A call sees the block that the client would give it, also if another call of the preview is remote.
+func TestBlockOfAPreview(t *testing.T) {
+	n, code := newNode(t, 0), program.New()
+	opcodes := []vm.OpCode{vm.BASEFEE, vm.GASPRICE, vm.PREVRANDAO, vm.NUMBER, vm.TIMESTAMP, vm.COINBASE, vm.GASLIMIT, vm.BLOBBASEFEE, vm.CHAINID}
+	for i, op := range opcodes {
+		code.Op(op).Push(32 * i).Op(vm.MSTORE)
+	}
+	looks := object{"data": hexutil.Bytes(code.Return(0, 32*len(opcodes)).Bytes()), "gas": "0x100000"}
+	seenAfter := func(to common.Address) (seen []hexutil.Bytes) {
+		for _, b := range must(n.simulate(chainA, inBlocks([]object{{"to": to}, looks}, []object{{"to": to}, looks}), "latest")) {
+			require.EqualValues(t, 1, b.Calls[0].Status)
+			seen = append(seen, b.Calls[1].ReturnData)
+		}
+		return seen
+	}
+	remote := seenAfter(counts)
+	require.Equal(t, seenAfter(staysPut), remote)
+	require.Equal(t, make(hexutil.Bytes, 3*32), remote[0][:3*32])
+}
+
+func TestEverySpellingOfAPreviewIsSearched(t *testing.T) {
+	n := newNode(t, 0)
+	calls := fmt.Sprintf(`[{"to":"%s"}]`, counts)
+	harmless := fmt.Sprintf(`{"%s":{"code":"0x00"}}`, synccall.Want)
+	for _, spelling := range []string{
+		`{"blockStateCalls":[null,{"calls":` + calls + `}]}`,
+		`{"blockStateCalls":[{},{"calls":` + calls + `}]}`,
+		`{"BlockStateCalls":[{"Calls":` + calls + `}]}`,
+		`{"blockstatecalls":[{"stateoverrides":null,"CALLS":` + calls + `}]}`,
+		`{"blockStateCalls":[{"calls":[]}],"blockstatecalls":[{"calls":` + calls + `}]}`,
+		`{"blockStateCalls":[{"stateoverrides":` + harmless + `,"calls":` + calls + `}]}`,
+		`{"blockStateCalls":[{},{"stateOverrides":` + harmless + `,"calls":` + calls + `}]}`,
+	} {
+		var blocks []struct{ Calls []foreseen }
+		require.NoError(t, n.gateway.Client().Call(&blocks, "eth_simulateV1", json.RawMessage(spelling), "latest"), spelling)
+		require.Equal(t, hexutil.Bytes(common.Hash{31: 1}.Bytes()), blocks[len(blocks)-1].Calls[0].ReturnData, spelling)
+	}
+}
+
+func TestIgnoredOverridesAreRefused(t *testing.T) {
+	n, call := newNode(t, 0), object{"to": counts}
+	err := n.gateway.Client().Call(nil, "eth_call", call, "latest", object{counter.Hex(): object{"statedif": object{}}})
+	require.ErrorContains(t, err, `unknown field "statedif"`)
+	err = n.gateway.Client().Call(nil, "debug_traceCall", call, "latest", object{"tracer": "callTracer", "txIndex": "0x0"})
+	require.ErrorContains(t, err, "leave out txIndex")
 }
