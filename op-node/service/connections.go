@@ -1,7 +1,6 @@
 package service
 
 import (
-	"maps"
 	"net/http"
 
 	"github.com/ethereum/go-ethereum/rpc"
@@ -27,13 +26,10 @@ func keepConnections(t *http.Transport) {
 }
 
 // withEngineOption returns copies of the nodes' configurations, which dial their engines with an option.
-func withEngineOption(nodes map[eth.ChainID]*opnodeconfig.Config, option rpc.ClientOption) map[eth.ChainID]*opnodeconfig.Config {
-	out := maps.Clone(nodes)
-	for id, n := range nodes {
-		if l2, ok := n.L2.(*opnodeconfig.L2EndpointConfig); ok {
-			c, endpoint := *n, *l2
-			endpoint.DialOption, c.L2, out[id] = option, &endpoint, &c
+func withEngineOption(nodes nodeConfigs, option rpc.ClientOption) nodeConfigs {
+	return changed(nodes, func(_ eth.ChainID, c *opnodeconfig.Config) {
+		if dialed, ok := c.L2.(*opnodeconfig.L2EndpointConfig); ok {
+			dialed.DialOption = option
 		}
-	}
-	return out
+	})
 }

@@ -28,7 +28,8 @@ func (l *leaderless) why(chain sequence.ChainID) string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if now := l.drivers.clock.Now(); !now.Before(l.until) {
-		l.reasons, l.until = l.read(), now.Add(leaderlessTime)
+		l.reasons = l.read()
+		l.until = now.Add(leaderlessTime)
 	}
 	return l.reasons[chain]
 }

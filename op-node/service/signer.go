@@ -2,7 +2,6 @@ package service
 
 import (
 	"context"
-	"maps"
 
 	opnodeconfig "github.com/ethereum-optimism/optimism/op-node/config"
 	"github.com/ethereum-optimism/optimism/op-node/p2p"
@@ -27,16 +26,12 @@ func (s *Service) rotateGossipKeys() {
 // withLastingSigners returns copies of the nodes' configurations, with signers that nodes cannot close. When a
 // block is invalidated, op-supernode stops a virtual node, and makes another one from the same configuration.
 // The first node has closed the signer then, and the second could not sign its gossiped blocks.
-func withLastingSigners(nodes map[eth.ChainID]*opnodeconfig.Config) map[eth.ChainID]*opnodeconfig.Config {
-	out := maps.Clone(nodes)
-	for id, n := range nodes {
-		if _, lasts := n.P2PSigner.(*gossipkey.Rotating); n.P2PSigner != nil && !lasts {
-			c := *n
-			c.P2PSigner = lastingSigner{n.P2PSigner}
-			out[id] = &c
+func withLastingSigners(nodes nodeConfigs) nodeConfigs {
+	return changed(nodes, func(_ eth.ChainID, c *opnodeconfig.Config) {
+		if _, lasts := c.P2PSigner.(*gossipkey.Rotating); c.P2PSigner != nil && !lasts {
+			c.P2PSigner = lastingSigner{c.P2PSigner}
 		}
-	}
-	return out
+	})
 }
 
 type lastingSigner struct{ p2p.SignerSetup }

@@ -3,7 +3,6 @@ package service
 import (
 	"context"
 	"fmt"
-	"maps"
 	"sync"
 
 	opnodeconfig "github.com/ethereum-optimism/optimism/op-node/config"
@@ -56,18 +55,14 @@ func (s *stops) wait() error {
 }
 
 // guard returns copies of the nodes' configurations, whose calls to their clients pass the stops.
-func (s *stops) guard(nodes map[eth.ChainID]*opnodeconfig.Config) map[eth.ChainID]*opnodeconfig.Config {
-	out := maps.Clone(nodes)
-	for id, stop := range s.byChain {
-		node := *nodes[id.ID()]
-		if dialed, ok := node.L2.(*opnodeconfig.L2EndpointConfig); ok { // else the client is part of this program
-			guarded := *dialed
-			guarded.Wrap = func(rpc client.RPC) client.RPC { return guardedRPC{rpc, stop} }
-			node.L2 = &guarded
-			out[id.ID()] = &node
+func (s *stops) guard(nodes nodeConfigs) nodeConfigs {
+	return changed(nodes, func(id eth.ChainID, c *opnodeconfig.Config) {
+		stop := s.byChain[sequence.ChainID(id.ToBig().Uint64())]
+		dialed, isDialed := c.L2.(*opnodeconfig.L2EndpointConfig) // else the client is part of this program
+		if stop != nil && isDialed {
+			dialed.Wrap = func(rpc client.RPC) client.RPC { return guardedRPC{rpc, stop} }
 		}
-	}
-	return out
+	})
 }
 
 type guardedRPC struct {

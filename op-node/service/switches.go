@@ -1,8 +1,6 @@
 package service
 
 import (
-	"maps"
-
 	"github.com/ethereum/go-ethereum/log"
 
 	opnodeconfig "github.com/ethereum-optimism/optimism/op-node/config"
@@ -12,12 +10,8 @@ import (
 )
 
 // withSwitches returns copies of the nodes' configurations, with which they keep what their administrator switches.
-func withSwitches(nodes map[eth.ChainID]*opnodeconfig.Config, store *switches.Store, l log.Logger) map[eth.ChainID]*opnodeconfig.Config {
-	out := maps.Clone(nodes)
-	for id, n := range nodes {
-		c := *n
+func withSwitches(nodes nodeConfigs, store *switches.Store, l log.Logger) nodeConfigs {
+	return changed(nodes, func(id eth.ChainID, c *opnodeconfig.Config) {
 		c.Administration = &switches.Administration{Store: store, Chain: id.ToBig().Uint64(), Log: l}
-		out[id] = &c
-	}
-	return out
+	})
 }
