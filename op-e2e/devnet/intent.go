@@ -5,8 +5,11 @@ import (
 	"math/big"
 
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/holiman/uint256"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
 )
@@ -16,7 +19,19 @@ const intentSeconds = 300
 
 // RouterDeposit adds to what pays for an account's intents that begin on a chain.
 func RouterDeposit(chain uint64, account common.Address, wei *big.Int) Tx {
-	return Tx{Chain: chain, Gas: gasToken, To: intent.Router, Value: wei, Data: client.DepositData(account)}
+	return Tx{Chain: chain, Gas: gasToken, To: intent.Entry, Value: wei, Data: client.DepositData(account)}
+}
+
+// Enabling delegates a new account to SyncAccount, and adds to the deposit of its payer. Any other account can send it.
+func Enabling(chain uint64, user Account, payer common.Address, deposit *big.Int) Tx {
+	return RouterDeposit(chain, payer, deposit).enabling(user, 0)
+}
+
+// enabling adds a user's delegation to SyncAccount.
+func (tx Tx) enabling(user Account, nonce uint64) Tx {
+	delegation := types.SetCodeAuthorization{ChainID: *uint256.NewInt(tx.Chain), Address: intent.Account, Nonce: nonce}
+	tx.delegations = []types.SetCodeAuthorization{must.Get(types.SignSetCode(user.Key, delegation))}
+	return tx
 }
 
 // Call is the transaction as a call of an intent.
@@ -24,18 +39,14 @@ func (tx Tx) Call() intent.Call {
 	return intent.Call{ChainID: tx.Chain, To: tx.To, Value: tx.Value, Data: tx.Data}
 }
 
-// SignIntent simulates calls, and signs an intent for them. The user needs a deposit on the chain of the first.
-func (d *Devnet) SignIntent(ctx context.Context, user Account, calls ...intent.Call) (*intent.Intent, error) {
-	return d.signIntent(ctx, 0, user, calls)
-}
-
-// SignIntentV2 is SignIntent for the second router, after EnableIntents.
+// SignIntentV2 is SignIntent.
 func (d *Devnet) SignIntentV2(ctx context.Context, user Account, calls ...intent.Call) (*intent.Intent, error) {
-	return d.signIntent(ctx, 2, user, calls)
+	return d.SignIntent(ctx, user, calls...)
 }
 
-func (d *Devnet) signIntent(ctx context.Context, version uint64, user Account, calls []intent.Call) (*intent.Intent, error) {
-	in := &intent.Intent{Version: version, User: user.Address, Calls: calls, Deadline: now() + intentSeconds}
+// SignIntent simulates calls, and signs an intent for them. The user needs EnableIntents on the chain of the first.
+func (d *Devnet) SignIntent(ctx context.Context, user Account, calls ...intent.Call) (*intent.Intent, error) {
+	in := &intent.Intent{Version: 2, User: user.Address, Calls: calls, Deadline: now() + intentSeconds}
 	if _, err := d.RPC().PrepareIntent(ctx, in); err != nil {
 		return nil, err
 	}

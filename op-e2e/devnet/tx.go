@@ -9,6 +9,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/crypto"
+	"github.com/holiman/uint256"
 
 	"github.com/ethereum-optimism/optimism/op-chain-ops/devkeys"
 
@@ -77,6 +78,8 @@ type Tx struct {
 	AccessList types.AccessList
 	Tip        *big.Int // wei per gas; 1e6 if nil
 	FeeCap     *big.Int // wei per gas; 20e9 if nil
+
+	delegations []types.SetCodeAuthorization // of EIP-7702
 }
 
 // Sign makes the transaction.
@@ -91,10 +94,19 @@ func (a Account) Sign(tx Tx) (*types.Transaction, error) {
 		tx.Value = new(big.Int)
 	}
 	id := new(big.Int).SetUint64(tx.Chain)
-	signed, err := types.SignNewTx(a.Key, types.LatestSignerForChainID(id), &types.DynamicFeeTx{
-		ChainID: id, Nonce: tx.Nonce, GasTipCap: tx.Tip, GasFeeCap: cmp.Or(tx.FeeCap, feeCap), Gas: tx.Gas,
+	tx.FeeCap = cmp.Or(tx.FeeCap, feeCap)
+	var data types.TxData = &types.DynamicFeeTx{
+		ChainID: id, Nonce: tx.Nonce, GasTipCap: tx.Tip, GasFeeCap: tx.FeeCap, Gas: tx.Gas,
 		To: &tx.To, Value: tx.Value, Data: tx.Data, AccessList: tx.AccessList,
-	})
+	}
+	if len(tx.delegations) > 0 {
+		wide := uint256.MustFromBig
+		data = &types.SetCodeTx{
+			ChainID: wide(id), Nonce: tx.Nonce, GasTipCap: wide(tx.Tip), GasFeeCap: wide(tx.FeeCap), Gas: tx.Gas,
+			To: tx.To, Value: wide(tx.Value), Data: tx.Data, AccessList: tx.AccessList, AuthList: tx.delegations,
+		}
+	}
+	signed, err := types.SignNewTx(a.Key, types.LatestSignerForChainID(id), data)
 	if err != nil {
 		return nil, fmt.Errorf("sign for chain %d: %w", tx.Chain, err)
 	}

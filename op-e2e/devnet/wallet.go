@@ -9,10 +9,6 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/ethclient"
-	"github.com/holiman/uint256"
-
-	"github.com/op-shared-sequencer/op-shared-sequencer/client"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 )
 
 func (tx Tx) message(from common.Address) ethereum.CallMsg {
@@ -48,16 +44,9 @@ func (d *Devnet) EnableIntents(ctx context.Context, chain uint64, user Account, 
 	if err != nil {
 		return err
 	}
-	id := uint256.NewInt(chain)
-	delegation, err := types.SignSetCode(user.Key, types.SetCodeAuthorization{ChainID: *id, Address: intent.Account, Nonce: nonce + 1})
-	if err != nil {
-		return err
-	}
-	signed, err := types.SignNewTx(user.Key, types.LatestSignerForChainID(id.ToBig()), &types.SetCodeTx{
-		ChainID: id, Nonce: nonce, GasTipCap: uint256.MustFromBig(tipCap), GasFeeCap: uint256.MustFromBig(feeCap), Gas: gasToken,
-		To: intent.Entry, Value: uint256.MustFromBig(deposit), Data: client.DepositData(user.Address),
-		AuthList: []types.SetCodeAuthorization{delegation},
-	})
+	tx := RouterDeposit(chain, user.Address, deposit).enabling(user, nonce+1) // the transaction takes its nonce first
+	tx.Nonce = nonce
+	signed, err := user.Sign(tx)
 	if err != nil {
 		return err
 	}

@@ -66,21 +66,21 @@ func (m *measurement) prepare(ctx context.Context) ([]history.Kind, error) {
 	return append(kinds, history.Intent, history.Remote), m.seen.Settle(ctx)
 }
 
-// deposit pays for the senders' intents, after a trial that fails on chains that have not opted in.
+// deposit enables the senders' intents and pays for them. It ends with a trial, which fails on chains that have not opted in.
 func (m *measurement) deposit(ctx context.Context) error {
-	chains, trial := m.d.Chains(), &intent.Intent{User: common.Address{1}}
+	chains, deposits := m.d.Chains(), m.d.NewBundle()
+	for i := range m.cfg.Senders {
+		sender := devnet.MustUser(account(2 * i))
+		deposits.Tx(sender, devnet.Enabling(chains[0], workload.IntentUser(sender), sender.Address, new(big.Int).Mul(big.NewInt(100), big.NewInt(params.Ether))))
+	}
+	if _, err := deposits.Execute(ctx); err != nil {
+		return err
+	}
+	trial := &intent.Intent{Version: 2, User: workload.IntentUser(devnet.MustUser(account(0))).Address}
 	for _, chain := range chains[:2] {
 		trial.Calls = append(trial.Calls, devnet.MintToken(chain, 0, m.d.Genesis().TestToken, common.Address{1}, common.Big1).Call())
 	}
-	if _, err := m.d.Operator(0).RPC().PrepareIntent(ctx, trial); err != nil {
-		return err
-	}
-	deposits := m.d.NewBundle()
-	for i := range m.cfg.Senders {
-		user := devnet.MustUser(account(2 * i))
-		deposits.Tx(user, devnet.RouterDeposit(chains[0], user.Address, new(big.Int).Mul(big.NewInt(100), big.NewInt(params.Ether))))
-	}
-	_, err := deposits.Execute(ctx)
+	_, err := m.d.RPC().PrepareIntent(ctx, trial)
 	return err
 }
 

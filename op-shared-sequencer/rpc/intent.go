@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
+	"strings"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
@@ -80,7 +81,8 @@ func (m *methods) Call(ctx context.Context, args client.CallArgs) (hexutil.Bytes
 	if err != nil {
 		return nil, err
 	}
-	second := t.revertsWith("NotInExecution()")
+	lacksFirst := t.Failed != nil && strings.Contains(t.Failed.Reason, synccall.NoFirstRouter)
+	second := lacksFirst || t.revertsWith("NotInExecution()")
 	for _, f := range frames(items) { // the contract may have caught that
 		second = second || turnedAway(f, intent.RouterV2)
 	}

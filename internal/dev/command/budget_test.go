@@ -260,12 +260,13 @@ func TestBudgetIsPrinted(t *testing.T) {
 
 func TestBudgetOfASimulatedIntent(t *testing.T) {
 	r := startWorkers(t, "901,902")
+	r.a.Do("anvil_setCode", r.Accounts[0].Address, hexutil.Bytes(types.AddressToDelegation(intent.Account)))
 	for _, tc := range []struct {
 		gas, limit uint64
 		exceeded   client.Limit
 	}{{0, 4_500_000, ""}, {600_000, 600_000, ""}, {400_000, 400_000, client.LimitGas}} {
 		work := intent.Call{ChainID: 902, To: worker, Data: word(400_000).Bytes()}
-		in := &intent.Intent{User: r.Accounts[0].Address, Chains: []uint64{901}, Calls: []intent.Call{work}, Gas: tc.gas}
+		in := &intent.Intent{Version: 2, User: r.Accounts[0].Address, Chains: []uint64{901}, Calls: []intent.Call{work}, Gas: tc.gas}
 		b := devtest.Ask[client.IntentSimulation](r.sequencer, "sharedseq_simulateIntent", in).Budget
 		require.Equal(t, tc.exceeded, b.Exceeded)
 		require.EqualValues(t, 1, b.Calls.Used)

@@ -174,7 +174,7 @@ func startChain(id uint64, actorCode, tokenCode *artifact) *chain {
 		setup = append(setup, must(tx.MarshalBinary()))
 	}
 	if id != routerless {
-		for _, c := range syncrouter.Contracts {
+		for _, c := range append([]syncrouter.Contract{syncrouter.First}, syncrouter.Contracts...) {
 			send(predeploys.DeterministicDeploymentProxyAddr, 0, slices.Concat(make([]byte, 32), contract(c.Name)().Bytecode.Object))
 		}
 	}

@@ -21,15 +21,17 @@ type Contract struct {
 
 // Contracts are in the order of their deployment.
 var Contracts = []Contract{
-	{"SyncRouter", intent.Router},
 	{"SyncRouterV2", intent.RouterV2},
 	{"SyncIntents", intent.Entry},
 	{"TokenBridge", intent.TokenBridge},
 }
 
+// First is the first router. It has known faults, so a chain gets it only from [Read] of its own file.
+var First = Contract{"SyncRouter", intent.Router}
+
 const expected = "expected the result of `make contracts` at this program's commit"
 
-// InitCode is known to create some of [Contracts].
+// InitCode is known to create some of [Contracts], or [First].
 type InitCode struct{ parts []part }
 
 type part struct {
@@ -48,7 +50,7 @@ func Read(path string) (*InitCode, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, c := range Contracts {
+	for _, c := range append([]Contract{First}, Contracts...) {
 		if c.Address == code.Address() {
 			return &InitCode{[]part{{c, code}}}, nil
 		}

@@ -41,7 +41,7 @@ func TestOnlyMainPackagesChange(t *testing.T) {
 		require.NoError(t, archive.Close())
 	}
 
-	require.NoError(t, os.RemoveAll("contracts/forge-artifacts/SyncRouter.sol"))
+	require.NoError(t, os.RemoveAll("contracts/forge-artifacts/SyncRouterV2.sol"))
 	_, err = carry("contracts", "out")
-	require.ErrorContains(t, err, "SyncRouter.json: no such file or directory: run `make contracts`")
+	require.ErrorContains(t, err, "SyncRouterV2.json: no such file or directory: run `make contracts`")
 }

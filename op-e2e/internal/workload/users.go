@@ -15,6 +15,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core"
+	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/params"
 	"github.com/ethereum/go-ethereum/rpc"
 
@@ -284,7 +285,8 @@ func (s *sender) call(ctx context.Context, r *history.Request, payee devnet.Acco
 }
 
 func (s *sender) intent(ctx context.Context, r *history.Request, payee devnet.Account) (*client.SendResult, error) {
-	in := &intent.Intent{User: s.account.Address}
+	user := IntentUser(s.account)
+	in := &intent.Intent{Version: 2, User: user.Address, Payer: s.account.Address}
 	for _, chain := range []uint64{s.From, s.To} {
 		in.Calls = append(in.Calls, devnet.MintToken(chain, 0, s.w.cfg.Token, payee.Address, big.NewInt(amount)).Call())
 		r.Payments = append(r.Payments, history.Payment{Chain: chain, Token: s.w.cfg.Token, To: payee.Address, Amount: amount})
@@ -296,14 +298,20 @@ func (s *sender) intent(ctx context.Context, r *history.Request, payee devnet.Ac
 	if _, err := sequencer.PrepareIntent(ctx, in); err != nil {
 		return nil, err
 	}
-	if err := in.Sign(s.account.Key); err != nil {
+	if err := errors.Join(in.Sign(user.Key), in.Sponsor(s.account.Key)); err != nil {
 		return nil, err
 	}
 	s.begin(r)
 	return sequencer.SendIntent(ctx, in)
 }
 
-// deposit pays for the user's intents, unless its first transaction has done so. A reorg may take that back.
+// IntentUser is the account whose intents a sender pays for. If the sender itself had the delegation, mempools would take only
+// one of its transactions at a time.
+func IntentUser(sender devnet.Account) devnet.Account {
+	return devnet.NewAccount(crypto.ToECDSAUnsafe(crypto.Keccak256(crypto.FromECDSA(sender.Key))))
+}
+
+// deposit enables the sender's intents and pays for them, unless its first transaction has done so. A reorg may take that back.
 func (s *sender) deposit(ctx context.Context) error {
 	if s.w.cfg.Steady {
 		return nil
@@ -313,7 +321,7 @@ func (s *sender) deposit(ctx context.Context) error {
 	if err != nil || nonce > 0 {
 		return err
 	}
-	tx, err := s.account.Sign(devnet.RouterDeposit(s.From, s.account.Address, big.NewInt(params.Ether)))
+	tx, err := s.account.Sign(devnet.Enabling(s.From, IntentUser(s.account), s.account.Address, big.NewInt(params.Ether)))
 	if err != nil {
 		return err
 	}

@@ -13,11 +13,11 @@ import (
 	"github.com/ethereum/go-ethereum/ethclient"
 	"github.com/urfave/cli/v2"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/l1/initcode"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/syncrouter"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/signers/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 )
 
 var (
@@ -29,7 +29,7 @@ var (
 // deployment is the JSON that the command prints for each chain.
 type deployment struct {
 	Chain       uint64                `json:"chain,omitempty"` // 0: its RPC does not answer
-	Router      common.Address        `json:"router"`          // the first, as is Transaction
+	Router      common.Address        `json:"router"`          // SyncRouterV2, which Transaction has deployed
 	Transaction *common.Hash          `json:"transaction,omitempty"`
 	Contracts   []syncrouter.Deployed `json:"contracts,omitempty"`
 	Error       string                `json:"error,omitempty"`
@@ -78,7 +78,7 @@ func (a *app) deployRouter(c *cli.Context) error {
 	failed := false
 	for i, address := range urls {
 		d := &done[i]
-		d.Router = client.SyncRouter
+		d.Router = intent.RouterV2
 		if err := d.run(c, address, code, key); err != nil {
 			failed = true
 			d.Error = oneLine(err)

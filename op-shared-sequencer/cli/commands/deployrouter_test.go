@@ -57,17 +57,18 @@ func TestDeployRouter(t *testing.T) {
 
 	const artifacts = "../../../build/contracts/forge-artifacts"
 	var done []deployment
-	require.NoError(t, json.Unmarshal([]byte(run(t, "deploy-router", "--json", "--key-file", payer, "--artifact", artifacts+"/SyncRouter.sol/SyncRouter.json", good).ok(t)), &done))
+	require.NoError(t, json.Unmarshal([]byte(run(t, "deploy-router", "--json", "--key-file", payer, "--artifact", artifacts+"/SyncRouterV2.sol/SyncRouterV2.json", good).ok(t)), &done))
+	require.Equal(t, intent.RouterV2, done[0].Router)
 	require.NotNil(t, done[0].Transaction)
 	require.Len(t, done[0].Contracts, 1)
-	require.Regexp(t, "has SyncRouter at .* already\n.*has SyncRouterV2 at .* now", run(t, "deploy-router", "--key-file", payer, "--artifact", artifacts, good).ok(t))
+	require.Regexp(t, "has SyncRouterV2 at .* already\n.*has SyncIntents at .* now", run(t, "deploy-router", "--key-file", payer, "--artifact", artifacts, good).ok(t))
 	require.Contains(t, run(t, "deploy-router", "--key-file", pauper, good).ok(t), "already")
 
 	// A devnet's genesis gets the same accounts.
 	code, err := routerCode("")
 	require.NoError(t, err)
 	require.NoError(t, code.Install(params.AllDevChainProtocolChanges.ChainID, alloc))
-	for _, a := range []common.Address{predeploys.DeterministicDeploymentProxyAddr, client.SyncRouter, crypto.CreateAddress(client.SyncRouter, 1), intent.RouterV2, intent.Entry, intent.Account} {
+	for _, a := range []common.Address{predeploys.DeterministicDeploymentProxyAddr, intent.RouterV2, crypto.CreateAddress(intent.RouterV2, 1), intent.Entry, intent.Account} {
 		deployed, err := chain.CodeAt(t.Context(), a, nil)
 		require.NoError(t, err)
 		require.NotEmpty(t, deployed)
@@ -76,6 +77,11 @@ func TestDeployRouter(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, nonce, alloc[a].Nonce)
 	}
+	require.NotContains(t, alloc, client.SyncRouter)
+	first, err := chain.CodeAt(t.Context(), client.SyncRouter, nil)
+	require.NoError(t, err)
+	require.Empty(t, first, "the first router comes only from its own file")
+	require.Regexp(t, "^ok .*has SyncRouter at .* now", run(t, "deploy-router", "--key-file", payer, "--artifact", artifacts+"/SyncRouter.sol/SyncRouter.json", good).ok(t))
 	require.ErrorContains(t, code.Install(common.Big1, withToken), "deploying SyncRouterV2: ", "the contract itself refuses")
 
 	other := crypto.CreateAddress2(predeploys.DeterministicDeploymentProxyAddr, common.Hash{}, crypto.Keccak256([]byte{0}))
