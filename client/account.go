@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/ecdsa"
 	"errors"
@@ -14,6 +15,7 @@ import (
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/holiman/uint256"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 )
 
@@ -40,9 +42,11 @@ type AccountSetup struct {
 	User *ecdsa.PrivateKey
 	// Replace has the user give up another delegate. Without it, that is ErrDelegated.
 	Replace bool
+	// MaxTips is the most wei that the transaction may pay in priority fees, which are the chain's RPC's word. Nil is DefaultMaxFee.
+	MaxTips *big.Int
 }
 
-// Transaction returns one signed transaction that does it all.
+// Transaction returns one signed transaction that does it all. Errors: ErrDelegated, intent.ErrFeeTooHigh.
 func (s AccountSetup) Transaction(ctx context.Context, chain Rollup) (*types.Transaction, error) {
 	id, err := chain.ChainID(ctx)
 	if err != nil {
@@ -63,6 +67,11 @@ func (s AccountSetup) Transaction(ctx context.Context, chain Rollup) (*types.Tra
 	price, priceErr := chain.SuggestGasPrice(ctx)
 	if err := errors.Join(nonceErr, gasErr, tipErr, priceErr); err != nil {
 		return nil, fmt.Errorf("preparing the transaction of %s: %w", call.From, err)
+	}
+	tips, maxTips := new(big.Int).Mul(tip, new(big.Int).SetUint64(gas)), cmp.Or(s.MaxTips, big.NewInt(DefaultMaxFee))
+	if tips.Cmp(maxTips) > 0 {
+		tooHigh := fmt.Errorf("%w: the chain's RPC asks for priority fees of %s, expected at most %s", intent.ErrFeeTooHigh, input.FormatEther(tips), input.FormatEther(maxTips))
+		return nil, fmt.Errorf("%w: ask another, or raise MaxTips (changelog of v0.2.0, step 3 for apps)", tooHigh)
 	}
 	tx := types.NewTx(&types.DynamicFeeTx{
 		ChainID: id, Nonce: nonce, GasTipCap: tip, GasFeeCap: price.Lsh(price, 1), Gas: gas, To: call.To, Value: call.Value, Data: call.Data,

@@ -21,7 +21,8 @@ import (
 
 // EncryptionKey is the result of sharedseq_encryptionKey.
 //
-// An operator that lies can give out a key of its own, and read what is sent to it. Ask another one too, and Compare.
+// An operator that lies can give out a key of its own, and read what is sent to it. So Encrypt needs Compare with another
+// operator's key first, or TrustOperator.
 type EncryptionKey struct {
 	Set       common.Hash    `json:"set"` // the ID of the set of operators; zero for one that is alone
 	Epoch     hexutil.Uint64 `json:"epoch"`
@@ -41,6 +42,9 @@ type EncryptionKey struct {
 	Protocol hexutil.Uint64 `json:"protocol,omitempty"`
 	// MinTips are the wei per gas below which a decrypted bundle fails, for the chains that ask for any.
 	MinTips map[uint64]*hexutil.Big `json:"minTips,omitempty"`
+
+	from      *Client // that has asked for it
+	confirmed bool
 }
 
 // KeyHolder is an operator with its number of a key's parts.
@@ -71,7 +75,12 @@ func (p *Position) String() string {
 
 // EncryptionKey returns the key that bundles are encrypted to.
 func (c *Client) EncryptionKey(ctx context.Context) (*EncryptionKey, error) {
-	return Call[EncryptionKey](ctx, c, "encryptionKey")
+	key, err := Call[EncryptionKey](ctx, c, "encryptionKey")
+	if err != nil {
+		return nil, err
+	}
+	key.from = c
+	return key, nil
 }
 
 // SendEncryptedBundle sends what Encrypt has made. The bundle then has a status as any other.
@@ -79,12 +88,20 @@ func (c *Client) SendEncryptedBundle(ctx context.Context, envelope []byte) (*Sen
 	return Call[SendResult](ctx, c, "sendEncryptedBundle", hexutil.Bytes(envelope))
 }
 
-// Compare says whether another operator has given out the same key.
+// TrustOperator allows Encrypt on the word of the operator that has given out the key, such as a node of your own.
+func (k *EncryptionKey) TrustOperator() { k.confirmed = true }
+
+// Compare says whether another operator has given out the same key. Encrypt is allowed if the last comparison has succeeded.
 func (k *EncryptionKey) Compare(other *EncryptionKey) error {
+	k.confirmed = false
 	if k.Set != other.Set || k.Epoch != other.Epoch || !bytes.Equal(k.PublicKey, other.PublicKey) {
 		return fmt.Errorf("the operators have different keys, %s of epoch %d and %s of epoch %d: try again in a moment; if it stays so, they are of different sets, or one lies",
 			k.PublicKey, uint64(k.Epoch), other.PublicKey, uint64(other.Epoch))
 	}
+	if k == other || k.from != nil && k.from == other.from {
+		return errors.New("both keys are from one operator: expected another's, or TrustOperator")
+	}
+	k.confirmed = true
 	return nil
 }
 
@@ -101,10 +118,18 @@ const (
 	longestSlot = 12
 )
 
+// checkClock says whether a lifetime can count from an operator's slot. instead is what the caller could give.
+func checkClock(slot hexutil.Uint64, instead string) error {
+	if now := hexutil.Uint64(time.Now().Unix()); slot > now+mostEarly {
+		return fmt.Errorf("the operator's slot is %d s ahead of this machine's clock: set the clock, ask another operator, or give %s (changelog of v0.2.0, step 3 for apps)", uint64(slot-now), instead)
+	}
+	return nil
+}
+
 // fixExpiry replaces MaxSlots, which is not 0, by the last of so many slots from the first on.
 func (a *BundleArgs) fixExpiry(first, slotSeconds hexutil.Uint64) error {
-	if now := hexutil.Uint64(time.Now().Unix()); first > now+mostEarly {
-		return fmt.Errorf("the operator's slot is %d s ahead of this machine's clock: set the clock, ask another operator, or give ExpirySlot", uint64(first-now))
+	if err := checkClock(first, "ExpirySlot"); err != nil {
+		return err
 	}
 	slots := *cmp.Or(a.MaxSlots, new(hexutil.Uint64(defaultSlots)))
 	a.ExpirySlot, a.MaxSlots = new(first+min(slots-1, 1<<32)*min(slotSeconds, longestSlot)), nil
@@ -118,6 +143,9 @@ func (a *BundleArgs) fixExpiry(first, slotSeconds hexutil.Uint64) error {
 // The sender earns credit with the gas of its own transactions in the bundle. Envelopes whose gas is covered by credit go
 // first, and then those with the least gas.
 func (k *EncryptionKey) Encrypt(args BundleArgs, sender *ecdsa.PrivateKey, minGas uint64) ([]byte, error) {
+	if !k.confirmed {
+		return nil, errors.New("the key is one operator's word, which could be a key of its own: first call Compare with another operator's key, or TrustOperator (changelog of v0.2.0, step 5 for apps)")
+	}
 	if err := args.checkEncryptable(); err != nil {
 		return nil, err
 	}

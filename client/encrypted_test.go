@@ -21,6 +21,7 @@ import (
 func TestEncrypt(t *testing.T) {
 	sender := crypto.ToECDSAUnsafe(crypto.Keccak256(nil))
 	key := &EncryptionKey{Set: common.Hash{1}, Epoch: 3, PublicKey: p256.Base(p256.Int(7)).Bytes(), Slot: 1000, SlotSeconds: 2}
+	key.TrustOperator()
 	tx, err := types.MustSignNewTx(sender, types.LatestSignerForChainID(big.NewInt(902)), &types.DynamicFeeTx{Gas: 150_000}).MarshalBinary()
 	require.NoError(t, err)
 	items := []ItemArgs{Transaction(902, tx), RelayStep(901)}
@@ -97,6 +98,7 @@ func TestExpiryOfEnvelopes(t *testing.T) {
 				require.NoError(t, err)
 			}
 			key := &EncryptionKey{Epoch: 1, PublicKey: p256.Base(p256.Int(7)).Bytes(), Slot: c.slot, SlotSeconds: 2}
+			key.TrustOperator()
 			data, err := key.Encrypt(c.args, sender, 0)
 			require.NoError(t, err)
 			e, err := envelope.Decode(data)

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -58,7 +59,7 @@ type CallArgs struct {
 	From common.Address `json:"from"`
 	To   common.Address `json:"to"`
 	Data hexutil.Bytes  `json:"data"`
-	// Version is the router's, 1 or 2. Without it, the second is taken if the call asks that for another chain.
+	// Version is the router's, 1 or 2. CallContract's default is 2. An operator's is 1, unless the call needs the second router.
 	Version hexutil.Uint64 `json:"version,omitempty"`
 }
 
@@ -98,7 +99,7 @@ func (e *Reverted) ErrorData() any { return e.Data }
 
 // IntentHash returns the hash of a signed intent's bundle, by which it is waited for and cancelled.
 func IntentHash(in *intent.Intent) (common.Hash, error) {
-	b := &bundle{Expiry: in.Deadline, Terms: &terms{Intent: in}}
+	b := &bundle{Expiry: in.Deadline, Terms: &terms{Intent: in.OnWire()}}
 	for _, id := range in.Chains {
 		b.Items = append(b.Items, bundleItem{Chain: id})
 	}
@@ -108,16 +109,19 @@ func IntentHash(in *intent.Intent) (common.Hash, error) {
 
 // SendIntent sends a signed intent. From then on it is a bundle.
 func (c *Client) SendIntent(ctx context.Context, in *intent.Intent) (*SendResult, error) {
-	return Call[SendResult](ctx, c, "sendIntent", in)
+	return Call[SendResult](ctx, c, "sendIntent", in.OnWire())
 }
 
 // SimulateIntent returns what an intent would do now. It needs only its user, its calls and its first chain.
 func (c *Client) SimulateIntent(ctx context.Context, in *intent.Intent, opts SimulateOptions) (*IntentSimulation, error) {
-	return Call[IntentSimulation](ctx, c, "simulateIntent", in, opts)
+	named := *in
+	named.SetDefaultVersion()
+	return Call[IntentSimulation](ctx, c, "simulateIntent", named.OnWire(), opts)
 }
 
 // CallContract is eth_call for a contract that calls other chains, all at one slot. Its error may be a *Reverted.
 func (c *Client) CallContract(ctx context.Context, args CallArgs) ([]byte, error) {
+	args.Version = cmp.Or(args.Version, 2)
 	var out hexutil.Bytes
 	err := c.rpc.CallContext(ctx, &out, Namespace+"_call", args)
 	if coded, ok := errors.AsType[gethrpc.Error](err); ok && coded.ErrorCode() == CodeReverted {

@@ -1,7 +1,6 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"crypto/ecdsa"
 	"errors"
@@ -57,7 +56,7 @@ type MarkOptions struct {
 	Envelope common.Address
 	// Off signs without marks.
 	Off bool
-	// CompareWith is another operator, which SignBundle asks before it signs without marks. Optional.
+	// CompareWith is another operator, which SignBundle asks before it refuses a set as too old for marks. Optional.
 	CompareWith *Client
 }
 
@@ -67,10 +66,10 @@ type Unmarked struct {
 	Reason string
 }
 
-// SignBundle signs the Unsigned items of a bundle, with marks if the set is at protocol version 3. It then fixes the last slot,
-// and nothing but ReplacementSignature may be set afterwards. It shows the operator nothing of the bundle.
+// SignBundle marks and signs the Unsigned items of a bundle. It fixes the last slot, and nothing but ReplacementSignature may be
+// set afterwards. It shows the operator nothing of the bundle.
 //
-// Without CompareWith the version is the operator's word. Do not send the bundle if you rely on a mark that it lacks.
+// If the operator says that its set is too old for marks, it signs nothing, unless marks are Off.
 func (c *Client) SignBundle(ctx context.Context, a *BundleArgs, o MarkOptions) ([]Unmarked, error) {
 	if o.Off {
 		return a.Sign(o)
@@ -83,7 +82,7 @@ func (c *Client) SignBundle(ctx context.Context, a *BundleArgs, o MarkOptions) (
 		return nil, err
 	}
 	if err != nil || p.Version < mark.Version {
-		return a.sign(o, "the set has not activated protocol version 3")
+		return nil, errors.New("the operator says that its set is too old for marks, so a leader could run each transaction alone: ask another operator, or accept that with MarkOptions.Off (changelog of v0.2.0, step 4 for apps)")
 	}
 	if a.ExpirySlot == nil {
 		s, err := c.Status(ctx)
@@ -104,18 +103,13 @@ func (c *Client) SignBundle(ctx context.Context, a *BundleArgs, o MarkOptions) (
 }
 
 // Sign is SignBundle without an operator, for a set that is known to be at protocol version 3. It needs ExpirySlot.
-func (a *BundleArgs) Sign(o MarkOptions) ([]Unmarked, error) {
-	if o.Off {
-		return a.sign(o, "marks are turned off")
-	}
-	return a.sign(o, "")
-}
-
-// sign marks unless there is a reason not to. It changes the bundle only if all items are signed.
-func (a *BundleArgs) sign(o MarkOptions, whyNot string) (unmarked []Unmarked, err error) {
+// It changes the bundle only if all items are signed.
+func (a *BundleArgs) Sign(o MarkOptions) (unmarked []Unmarked, err error) {
 	items := slices.Clone(a.Items)
 	var digest common.Hash
-	if whyNot == "" {
+	whyNot := "marks are turned off"
+	if !o.Off {
+		whyNot = "its type has no access list, or its signer has dropped that"
 		for i, it := range items { // the digest covers the gas limits as they will be
 			if u := it.unsigned; u != nil && u.tx.Type() != types.LegacyTxType {
 				tx, err := mark.With(u.tx, digest)
@@ -135,7 +129,7 @@ func (a *BundleArgs) sign(o MarkOptions, whyNot string) (unmarked []Unmarked, er
 			if it.Tx, err = u.sign(digest); err != nil {
 				return nil, fmt.Errorf("signing item %d: %w", i, err)
 			}
-			it.unsigned, why = nil, cmp.Or(whyNot, "its type has no access list, or its signer has dropped that")
+			it.unsigned, why = nil, whyNot
 		}
 		if !it.Relay && !mark.In(it.Tx) {
 			unmarked = append(unmarked, Unmarked{i, why})

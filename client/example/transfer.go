@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"crypto/ecdsa"
+	"fmt"
 	"math/big"
 
 	"github.com/ethereum/go-ethereum/core/types"
@@ -36,6 +37,10 @@ func transfer(ctx context.Context, url string, key *ecdsa.PrivateKey, tips []cli
 		if uint64(t.ChainID) == id.Uint64() && t.Suggested.ToInt().Cmp(price) > 0 {
 			price = t.Suggested.ToInt()
 		}
+	}
+	// An operator may lie.
+	if price.Cmp(big.NewInt(client.DefaultMaxFee/(21000+int64(client.MarkGas)))) > 0 {
+		return item, fmt.Errorf("a price of %s wei per gas is too high: ask another operator", price)
 	}
 	tx := types.NewTx(&types.DynamicFeeTx{
 		ChainID: id, Nonce: nonce, To: &self, Value: big.NewInt(1), Gas: 21000, GasTipCap: price, GasFeeCap: new(big.Int).Lsh(price, 1),

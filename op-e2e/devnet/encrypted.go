@@ -13,13 +13,17 @@ func (b *Bundle) Encrypted(sender Account) *Bundle {
 	return b
 }
 
-// AwaitKey waits until an operator has a key for encrypted bundles.
+// AwaitKey waits until an operator has a key for encrypted bundles, and trusts it.
 func AwaitKey(ctx context.Context, operator *rpc.Client) (key *client.EncryptionKey, err error) {
 	err = WaitFor(ctx, "the key for encrypted bundles", func(ctx context.Context) (_ bool, err error) {
 		key, err = operator.EncryptionKey(ctx)
 		return err == nil, err
 	})
-	return key, err
+	if err != nil {
+		return nil, err
+	}
+	key.TrustOperator()
+	return key, nil
 }
 
 // SendEncrypted encrypts a bundle to an operator's key, and sends it there.

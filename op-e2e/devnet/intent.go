@@ -6,6 +6,7 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/params"
 	"github.com/holiman/uint256"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
@@ -47,7 +48,7 @@ func (d *Devnet) SignIntentV2(ctx context.Context, user Account, calls ...intent
 // SignIntent simulates calls, and signs an intent for them. The user needs EnableIntents on the chain of the first.
 func (d *Devnet) SignIntent(ctx context.Context, user Account, calls ...intent.Call) (*intent.Intent, error) {
 	in := &intent.Intent{Version: 2, User: user.Address, Calls: calls, Deadline: now() + intentSeconds}
-	if _, err := d.RPC().PrepareIntent(ctx, in); err != nil {
+	if _, err := d.RPC().PrepareIntentUpTo(ctx, in, big.NewInt(params.Ether)); err != nil {
 		return nil, err
 	}
 	return in, in.Sign(user.Key)

@@ -9,7 +9,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 )
 
-// SignMarked is Sign as a user of the Go client does it: with marks, if the operator's set knows them.
+// SignMarked is Sign as a user of the Go client does it: with marks.
 func (b *Bundle) SignMarked(ctx context.Context, operator *client.Client) (client.BundleArgs, error) {
 	plain, _, err := b.Sign(ctx)
 	if err != nil {

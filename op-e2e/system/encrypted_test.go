@@ -225,6 +225,7 @@ func newKey(s *scenario) {
 	require.Equal(s.t, []hexutil.Uint64{2, 4, 3, 5}, []hexutil.Uint64{old.Threshold, old.Parts, key.Threshold, key.Parts})
 
 	b, _ := s.bridge(s.user(4), chainA, chainB)
+	old.TrustOperator()
 	sealed, err := rpc.Encrypt(old, s.args(b), s.user(4).Key, 0)
 	require.NoError(s.t, err)
 	sent, err := s.sequencer().SendEncryptedBundle(s.ctx, sealed)

@@ -33,7 +33,12 @@ func intended(t *testing.T, nonce int64, change func(*intent.Intent), signers ..
 		change(in)
 	}
 	for _, name := range signers {
-		require.NoError(t, in.Sign(key(name)))
+		in.Version = max(in.Version, 1) // no version is the first router here, as on the wire
+		if crypto.PubkeyToAddress(key(name).PublicKey) == in.User {
+			require.NoError(t, in.Sign(key(name)))
+		} else {
+			require.NoError(t, in.Sponsor(key(name), in.Fee))
+		}
 	}
 	return sequence.IntentBundle(in)
 }

@@ -3,7 +3,6 @@
 package intent
 
 import (
-	"crypto/ecdsa"
 	"errors"
 	"fmt"
 	"math/big"
@@ -11,8 +10,6 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/crypto"
-
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/signers/strictsig"
 )
 
 // Limits of an intent, and of its execution.
@@ -44,13 +41,32 @@ type Intent struct {
 	Deadline uint64
 	// Signature is the user's of Digest, by a key or by ERC-1271. PayerSignature is a sponsor's, and else empty.
 	Signature, PayerSignature []byte
-	// Version is 2 for the second router, and zero for the first.
+	// Version is the router's. On the wire and in a signed intent it is 2 for the second, and zero for the first.
+	// Until an intent is signed, the first takes a 1: Sign, Sponsor and the client read zero as the second.
 	Version uint64 `rlp:"optional"`
+}
+
+func (in *Intent) isSigned() bool { return in.Signature != nil || in.PayerSignature != nil }
+
+// SetDefaultVersion chooses the second router for an intent that names none, and that nobody has signed.
+func (in *Intent) SetDefaultVersion() {
+	if in.Version == 0 && !in.isSigned() {
+		in.Version = 2
+	}
+}
+
+// OnWire returns a copy in which the first router has no version, as Check and the encoding need it.
+func (in *Intent) OnWire() *Intent {
+	out := *in
+	if out.Version == 1 {
+		out.Version = 0
+	}
+	return &out
 }
 
 // Verifier is the contract that checks the intent, and has its nonces and deposits.
 func (in *Intent) Verifier() common.Address {
-	if in.Version == 0 {
+	if in.Version < 2 {
 		return Router
 	}
 	return Entry
@@ -130,52 +146,13 @@ func (in *Intent) Digest() common.Hash {
 		calls = append(calls, crypto.Keccak256(callHash, number(c.ChainID), address(c.To), word(c.Value), crypto.Keccak256(c.Data))...)
 	}
 	name := "SyncRouter"
-	if in.Version != 0 {
+	if in.Verifier() == Entry {
 		name = "SyncIntents"
 	}
 	domain := crypto.Keccak256(domainHash, text(name), text("1"), number(in.Chains[0]), address(in.Verifier()))
 	message := crypto.Keccak256(intentHash, address(in.User), crypto.Keccak256(chains), crypto.Keccak256(calls), number(in.Gas),
 		word(in.Fee), address(in.Payer), word(in.Nonce), number(in.Deadline))
 	return crypto.Keccak256Hash([]byte{0x19, 0x01}, domain, message)
-}
-
-// Sponsor adds the payer's signature, which risks Fee and nothing else. It refuses an intent whose user has that key.
-func (in *Intent) Sponsor(key *ecdsa.PrivateKey) error {
-	if crypto.PubkeyToAddress(key.PublicKey) == in.User {
-		return fmt.Errorf("the intent names its sponsor %s as the user too, so its calls could spend all that the sponsor owns: refuse it", in.User)
-	}
-	return in.Sign(key)
-}
-
-// Sign adds the signature of the user or of the sponsor, whichever has the key. For somebody else's intent, use Sponsor.
-func (in *Intent) Sign(key *ecdsa.PrivateKey) error {
-	if err := in.Check(); err != nil {
-		return fmt.Errorf("signing an intent: %w", err)
-	}
-	signature, err := crypto.Sign(in.Digest().Bytes(), key)
-	if err != nil {
-		return fmt.Errorf("signing an intent: %w", err)
-	}
-	signature[crypto.RecoveryIDOffset] += 27
-	switch signer := crypto.PubkeyToAddress(key.PublicKey); signer {
-	case in.User:
-		in.Signature = signature
-	case in.Payer:
-		in.PayerSignature = signature
-	default:
-		return fmt.Errorf("signing an intent: the key is of %s, expected its user %s or its payer %s", signer, in.User, in.Payer)
-	}
-	return nil
-}
-
-// SignedByPayer says whether the payer's key has signed. Only the router can check the signature of a contract.
-func (in *Intent) SignedByPayer() bool {
-	signature := in.PayerSignature
-	if in.Payer == in.User {
-		signature = in.Signature
-	}
-	signer, err := strictsig.Recover(in.Digest(), signature)
-	return err == nil && signer == in.Payer
 }
 
 // isWord says whether a number fits a uint256. Here as in RLP, nil is zero.

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/big"
+	"slices"
 	"strings"
 	"testing"
 
@@ -108,7 +109,7 @@ func TestSign(t *testing.T) {
 	require.NoError(t, in.Sign(key))
 	require.False(t, in.SignedByPayer(), "its sponsor has not signed")
 	in.User, in.Payer = in.Payer, in.User
-	require.NoError(t, in.Sign(key))
+	require.NoError(t, in.Sponsor(key, in.Fee))
 	require.True(t, in.SignedByPayer())
 
 	// The router refuses the other form of the same signature.
@@ -116,6 +117,50 @@ func TestSign(t *testing.T) {
 	s.Sub(crypto.S256().Params().N, s).FillBytes(in.PayerSignature[32:64])
 	in.PayerSignature[64] ^= 27 ^ 28
 	require.False(t, in.SignedByPayer())
+}
+
+func TestSponsorNamesTheMostThatItPays(t *testing.T) {
+	key := crypto.ToECDSAUnsafe(crypto.Keccak256([]byte("sponsor")))
+	sponsor, in := crypto.PubkeyToAddress(key.PublicKey), sample()
+	require.ErrorContains(t, in.Sponsor(key, in.Fee), "expected its payer")
+
+	in.Payer = sponsor
+	require.ErrorContains(t, in.Sign(key), "call Sponsor with a maxFee")
+	require.ErrorContains(t, in.Sponsor(key, nil), "maxFee is nil")
+	require.ErrorIs(t, in.Sponsor(key, big.NewInt(2)), intent.ErrFeeTooHigh)
+	forged := *in
+	forged.User = sponsor
+	require.ErrorContains(t, forged.Sponsor(key, in.Fee), "as the user too")
+	require.Empty(t, slices.Concat(in.Signature, in.PayerSignature, forged.Signature, forged.PayerSignature))
+
+	require.NoError(t, in.Sponsor(key, big.NewInt(3)))
+	require.True(t, in.SignedByPayer())
+}
+
+func TestSecondRouterIsTheDefault(t *testing.T) {
+	key := crypto.ToECDSAUnsafe(crypto.Keccak256([]byte("signer")))
+	throughJSON := func(in *intent.Intent) *intent.Intent {
+		text, err := json.Marshal(in)
+		require.NoError(t, err)
+		out := new(intent.Intent)
+		require.NoError(t, json.Unmarshal(text, out))
+		return out
+	}
+	for version, verifier := range []common.Address{intent.Entry, intent.Router, intent.Entry} {
+		in := sample()
+		in.Version, in.User = uint64(version), crypto.PubkeyToAddress(key.PublicKey)
+		in.Payer = in.User
+		for range 2 { // a signed intent keeps its router
+			in = throughJSON(in)
+			require.NoError(t, in.Sign(key))
+			require.Equal(t, verifier, in.Verifier(), "version %d", version)
+			require.NoError(t, in.Check())
+			require.True(t, in.SignedByPayer())
+		}
+	}
+	wire := sample()
+	wire.Version = 1
+	require.Error(t, wire.Check(), "an intent has one encoding")
 }
 
 func TestJSONInput(t *testing.T) {

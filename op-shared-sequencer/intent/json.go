@@ -61,10 +61,10 @@ func (in *Intent) UnmarshalJSON(data []byte) error {
 	*in = Intent{
 		User: common.Address(*v.User), Calls: v.Calls, Gas: uint64(v.Gas), Fee: (*big.Int)(quantity((*big.Int)(v.Fee))),
 		Payer: common.Address(*cmp.Or(v.Payer, v.User)), Nonce: (*big.Int)(quantity((*big.Int)(v.Nonce))), Deadline: uint64(v.Deadline),
-		Signature: v.Signature, PayerSignature: v.PayerSignature,
+		Signature: v.Signature, PayerSignature: v.PayerSignature, Version: uint64(v.Version),
 	}
-	if v.Version != 1 {
-		in.Version = uint64(v.Version)
+	if in.isSigned() {
+		*in = *in.OnWire()
 	}
 	for _, id := range v.Chains {
 		in.Chains = append(in.Chains, uint64(id))

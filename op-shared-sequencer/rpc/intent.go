@@ -25,6 +25,7 @@ func (m *methods) SendIntent(ctx context.Context, in intent.Intent) (*SendResult
 	if err := m.api.Admit(ctx, costSend); err != nil {
 		return nil, err
 	}
+	in = *in.OnWire()
 	if err := in.Check(); err != nil {
 		return nil, invalidParams("intent: %v", err)
 	}
@@ -40,6 +41,7 @@ func (m *methods) SimulateIntent(ctx context.Context, in intent.Intent, opts *cl
 	if err := m.api.Admit(ctx, costSimulate); err != nil {
 		return nil, err
 	}
+	in = *in.OnWire()
 	namesGas := in.Gas != 0
 	t, items, err := m.api.estimate(ctx, &in)
 	if err != nil {

@@ -179,12 +179,12 @@ func TestIntentVector(t *testing.T) {
 	sponsor, err := crypto.HexToECDSA(sponsorKey)
 	require.NoError(t, err)
 	in := &intent.Intent{
-		User: crypto.PubkeyToAddress(user.PublicKey), Payer: crypto.PubkeyToAddress(sponsor.PublicKey), Chains: []uint64{902, 901, 10},
+		Version: 1, User: crypto.PubkeyToAddress(user.PublicKey), Payer: crypto.PubkeyToAddress(sponsor.PublicKey), Chains: []uint64{902, 901, 10},
 		Gas: 300_000, Fee: big.NewInt(1e15), Nonce: big.NewInt(257), Deadline: 1_700_000_030,
 		Calls: []intent.Call{{ChainID: 901, To: common.Address{19: 1}, Data: []byte{0, 1, 2}}, {ChainID: 902, To: common.Address{2}, Value: big.NewInt(5)}},
 	}
 	require.NoError(t, in.Sign(user))
-	require.NoError(t, in.Sign(sponsor))
+	require.NoError(t, in.Sponsor(sponsor, in.Fee))
 	requireFile(t, "intent.json", map[string]any{
 		"userKey": "0x" + devKey, "sponsorKey": "0x" + sponsorKey, "intent": in, "digest": in.Digest(),
 		"bundleHash": sequence.IntentBundle(in).Hash(), "router": intent.Router, "proxyOfUser": intent.ProxyOf(902, in.User),

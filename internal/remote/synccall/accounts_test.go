@@ -94,7 +94,7 @@ func TestSponsor(t *testing.T) {
 		in, had := w.unsigned(pay(b, ether, 7)), w.balance(actor{chainA, user.Addr}, ether)
 		in.Payer = sponsor.Addr
 		w.rejects(signed(in), "InvalidSignature")
-		require.NoError(t, in.Sign(sponsor.Key))
+		require.NoError(t, in.Sponsor(sponsor.Key, in.Fee))
 		w.rejects(in, "InsufficientDeposit")
 		w.does(someone, chainA, w.verifier(), 1e15, toRouter("deposit", sponsor.Addr))
 		w.executes(in)

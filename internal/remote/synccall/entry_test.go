@@ -32,7 +32,7 @@ func TestSponsorRevokes(t *testing.T) {
 	w := secondIntent.world(t)
 	w.does(sponsor, chainA, intent.Entry, 1e15, toEntry("deposit", sponsor.Addr))
 	in := w.with(func(in *intent.Intent) { in.Payer, in.Nonce = sponsor.Addr, wide(9) })
-	require.NoError(t, in.Sign(sponsor.Key))
+	require.NoError(t, in.Sponsor(sponsor.Key, in.Fee))
 	w.does(someone, chainA, intent.Entry, 0, toEntry("revoke", in.Digest()))
 	undo := w.mark()
 	w.executes(in)

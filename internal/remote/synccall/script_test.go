@@ -111,8 +111,14 @@ func unsigned(steps ...step) *intent.Intent {
 	return in
 }
 
+// named turns the wire's first router into that of a program.
+func named(in *intent.Intent) *intent.Intent {
+	in.Version = max(in.Version, 1)
+	return in
+}
+
 func signed(in *intent.Intent) *intent.Intent {
-	must(0, in.Sign(user.Key))
+	must(0, named(in).Sign(user.Key))
 	return in
 }
 

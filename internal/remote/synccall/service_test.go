@@ -66,7 +66,7 @@ func TestSimulationCompletesAnIntent(t *testing.T) {
 			w := newWorld(t)
 			remote, _ := w.serve()
 			in := unsigned(steps...)
-			s, err := remote.SimulateIntent(w.ctx, &intent.Intent{User: in.User, Chains: in.Chains[:1], Calls: in.Calls}, client.SimulateOptions{Trace: true})
+			s, err := remote.SimulateIntent(w.ctx, &intent.Intent{Version: 1, User: in.User, Chains: in.Chains[:1], Calls: in.Calls}, client.SimulateOptions{Trace: true})
 			require.NoError(t, err)
 			require.True(t, s.Success, "%+v", s.Failure)
 			require.Len(t, s.Trace, len(steps))
@@ -84,7 +84,7 @@ func TestReadOverAllChains(t *testing.T) {
 	w := newWorld(t)
 	remote, _ := w.serve()
 	ask := func(steps ...step) ([]byte, error) {
-		return remote.CallContract(w.ctx, client.CallArgs{ChainID: hexutil.Uint64(chainB), To: b.Address, Data: call(b, steps...).input()})
+		return remote.CallContract(w.ctx, client.CallArgs{Version: 1, ChainID: hexutil.Uint64(chainB), To: b.Address, Data: call(b, steps...).input()})
 	}
 	w.does(user, chainC, c.Address, 0, toActor("add", wide(7)))
 	returned, err := ask(step{kind: opRead, to: c, data: toActor("state")})

@@ -109,7 +109,7 @@ func TestTraceOfAResultThatIsTooLong(t *testing.T) {
 	// mstore8(4464, 9); return(0, 70000)
 	w.include(chainB, w.sign(user, chainB, &types.DynamicFeeTx{Gas: 200_000, Data: common.FromHex("600c8060095f395ff3" + "600961117053620111705ff3")}))
 	remote, _ := w.serve()
-	s, err := remote.SimulateIntent(w.ctx, unsigned(raw(actor{chainB, crypto.CreateAddress(user.Addr, 0)}, []byte{1})), client.SimulateOptions{Trace: true})
+	s, err := remote.SimulateIntent(w.ctx, named(unsigned(raw(actor{chainB, crypto.CreateAddress(user.Addr, 0)}, []byte{1}))), client.SimulateOptions{Trace: true})
 	require.NoError(t, err)
 	require.Contains(t, s.Failure.Reason, "expected at most 32768")
 }

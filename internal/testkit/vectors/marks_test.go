@@ -139,6 +139,8 @@ func TestClientSaysWhatIsUnmarked(t *testing.T) {
 
 	a = markedArgs()
 	byClient(t, a, addressOf("alice"))
-	_, err = new(client.EncryptionKey).Encrypt(*a, keyOf("bob"), 0)
+	var encryption client.EncryptionKey
+	encryption.TrustOperator()
+	_, err = encryption.Encrypt(*a, keyOf("bob"), 0)
 	require.ErrorContains(t, err, "item 2 is marked for another bundle, or for another sender's envelope")
 }

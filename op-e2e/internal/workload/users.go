@@ -267,6 +267,7 @@ func (s *sender) post(ctx context.Context, r *history.Request, args client.Bundl
 	if err != nil {
 		return nil, err
 	}
+	key.TrustOperator()
 	sealed, err := key.Encrypt(args, s.account.Key, 0)
 	if err != nil {
 		return nil, err
@@ -295,10 +296,10 @@ func (s *sender) intent(ctx context.Context, r *history.Request, payee devnet.Ac
 		return nil, fmt.Errorf("deposit: %w", err)
 	}
 	sequencer := s.operator().sequencer
-	if _, err := sequencer.PrepareIntent(ctx, in); err != nil {
+	if _, err := sequencer.PrepareIntentUpTo(ctx, in, big.NewInt(params.Ether)); err != nil { // a load raises prices
 		return nil, err
 	}
-	if err := errors.Join(in.Sign(user.Key), in.Sponsor(s.account.Key)); err != nil {
+	if err := errors.Join(in.Sign(user.Key), in.Sponsor(s.account.Key, in.Fee)); err != nil {
 		return nil, err
 	}
 	s.begin(r)

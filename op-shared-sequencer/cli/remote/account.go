@@ -25,6 +25,7 @@ var (
 	userKeyFlag      = &cli.PathFlag{Name: "user-key-file", Usage: "File with the key of the account to enable, if the sender is its sponsor.", TakesFile: true}
 	userPasswordFlag = &cli.PathFlag{Name: "user-password-file", Usage: "File with the password of that key.", TakesFile: true}
 	replaceFlag      = &cli.BoolFlag{Name: "replace", Usage: "Give up the contract that the account delegates to now."}
+	maxTipsFlag      = &cli.StringFlag{Name: "max-tips", Usage: "The most ether that the transaction may pay in priority fees.", DefaultText: defaultMaxFee}
 	minedTimeFlag    = &cli.DurationFlag{Name: waitTimeFlag.Name, Usage: "How long to wait for the receipt.", Value: waitTimeFlag.Value, EnvVars: waitTimeFlag.EnvVars}
 )
 
@@ -69,7 +70,10 @@ func readPayerKey(c *cli.Context) (*ecdsa.PrivateKey, error) {
 }
 
 // setUp sends the transaction, and prints its hash once it has had its effect.
-func (a *app) setUp(c *cli.Context, setup client.AccountSetup) error {
+func (a *app) setUp(c *cli.Context, setup client.AccountSetup) (err error) {
+	if setup.MaxTips, err = etherOf(c, maxTipsFlag); err != nil {
+		return err
+	}
 	ctx, cancel := context.WithTimeout(c.Context, c.Duration(minedTimeFlag.Name))
 	defer cancel()
 	chain, err := ethclient.DialContext(ctx, c.String(chainRPCFlag.Name))
@@ -81,9 +85,12 @@ func (a *app) setUp(c *cli.Context, setup client.AccountSetup) error {
 		return program.Exit(program.ExitUnreachable, fmt.Errorf("--%s: %w", chainRPCFlag.Name, err))
 	}
 	tx, err := setup.Transaction(ctx, chain)
-	if errors.Is(err, client.ErrDelegated) {
+	switch {
+	case errors.Is(err, client.ErrDelegated):
 		return fmt.Errorf("%w: give --%s to give that up", err, replaceFlag.Name)
-	} else if err != nil {
+	case errors.Is(err, intent.ErrFeeTooHigh):
+		return fmt.Errorf("%w: raise --%s to pay that (changelog of v0.2.0, step 3 for apps)", errors.Unwrap(err), maxTipsFlag.Name)
+	case err != nil:
 		return err
 	}
 	if err := chain.SendTransaction(ctx, tx); err != nil {

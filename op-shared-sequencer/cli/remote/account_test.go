@@ -4,14 +4,11 @@ import (
 	"bytes"
 	"context"
 	"math/big"
-	"os"
-	"path/filepath"
 	"slices"
 	"testing"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
-	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/testchain"
@@ -20,15 +17,8 @@ import (
 )
 
 func TestEnableAndDeposit(t *testing.T) {
-	account := func() (common.Address, string) {
-		key, err := crypto.GenerateKey()
-		require.NoError(t, err)
-		file := filepath.Join(t.TempDir(), "key")
-		require.NoError(t, os.WriteFile(file, []byte(common.Bytes2Hex(crypto.FromECDSA(key))), 0o600))
-		return crypto.PubkeyToAddress(key.PublicKey), file
-	}
-	payer, payerKey := account()
-	user, userKey := account()
+	payer, payerKey := newKeyFile(t)
+	user, userKey := newKeyFile(t)
 	ctx, chain := context.Background(), testchain.New(t, types.GenesisAlloc{
 		payer:        {Balance: big.NewInt(1e18)},
 		user:         {Code: types.AddressToDelegation(common.Address{1}), Nonce: 5},
@@ -54,6 +44,7 @@ func TestEnableAndDeposit(t *testing.T) {
 
 	run(program.ExitUsage, "the amount", "deposit", "much")
 	run(program.ExitFailed, "insufficient funds", "deposit", "2")
+	run(program.ExitFailed, "raise --max-tips", "deposit", "--max-tips", "0", "0.25")
 	run(program.ExitOK, "0x", "deposit", "0.25")
 	deposit, err := chain.Client.StorageAt(ctx, intent.Entry, common.BytesToHash(payer[:]), nil)
 	require.NoError(t, err)

@@ -33,7 +33,7 @@ func (a *app) bundleCommand() *cli.Command {
 		Subcommands: []*cli.Command{
 			{Name: "send", Usage: "send a bundle from a file or from standard input, as JSON of the shape that sharedseq_sendBundle takes", ArgsUsage: "[<file>|-]",
 				Description: "Exit code 0 if the bundle was accepted, or with --wait executed; 1 if it was refused or failed, 5 if it expired, 6 if it was undone, 7 if it has not ended after --wait-timeout, 8 if it was cancelled or replaced.",
-				Flags:       program.FlagSet(program.RPCFlag, program.TimeoutFlag, program.JSONFlag, waitFlag, safeFlag, waitTimeFlag, encryptedFlag, senderKeyFlag, senderPasswordFlag, compareFlag, gasFlag), Action: a.sendBundle},
+				Flags:       program.FlagSet(program.RPCFlag, program.TimeoutFlag, program.JSONFlag, waitFlag, safeFlag, waitTimeFlag, encryptedFlag, senderKeyFlag, senderPasswordFlag, compareFlag, trustOperatorFlag, gasFlag), Action: a.sendBundle},
 			{Name: "simulate", Usage: "simulate a bundle on the latest blocks", ArgsUsage: "[<file>|-]",
 				Flags: program.FlagSet(program.RPCFlag, program.TimeoutFlag, program.JSONFlag, traceFlag), Action: a.simulateBundle},
 			{Name: "status", Usage: "show a bundle's status", ArgsUsage: "<bundle hash>",

@@ -14,13 +14,16 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 )
 
-var fromFlag = &cli.StringFlag{Name: "from", Usage: "The caller. Its proxy makes the call, unless that reaches the second router.", DefaultText: "the zero address"}
+var (
+	fromFlag          = &cli.StringFlag{Name: "from", Usage: "The caller. With the first router, its proxy makes the call.", DefaultText: "the zero address"}
+	routerVersionFlag = &cli.Uint64Flag{Name: "router-version", Usage: "The version of the router that the contract uses, 1 or 2.", Value: 2}
+)
 
 func (a *app) callCommand() *cli.Command {
 	return &cli.Command{
 		Name: "call", Usage: "read a contract that may call other chains, all at one slot", ArgsUsage: "<chain> <contract> <data>",
 		Description: "Prints what the contract returns, as hex. Exit code 1 if it reverts.",
-		Flags:       program.FlagSet(program.RPCFlag, program.TimeoutFlag, program.JSONFlag, fromFlag), Action: a.call,
+		Flags:       program.FlagSet(program.RPCFlag, program.TimeoutFlag, program.JSONFlag, fromFlag, routerVersionFlag), Action: a.call,
 	}
 }
 
@@ -49,7 +52,7 @@ func callArgs(c *cli.Context) (args client.CallArgs, _ error) {
 	if err != nil {
 		return args, program.UsageError("the chain: %w", err)
 	}
-	args.ChainID = hexutil.Uint64(chain)
+	args.ChainID, args.Version = hexutil.Uint64(chain), hexutil.Uint64(c.Uint64(routerVersionFlag.Name))
 	if args.To, err = input.ParseAddress(c.Args().Get(1)); err != nil {
 		return args, program.UsageError("the contract: %w", err)
 	}

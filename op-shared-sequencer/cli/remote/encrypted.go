@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -15,17 +17,18 @@ import (
 )
 
 var (
-	encryptedFlag      = &cli.BoolFlag{Name: "encrypted", Usage: "Encrypt the bundle, so that it is ordered before an operator can read it. Needs --sender-key-file.", EnvVars: program.EnvVars("encrypted")}
+	encryptedFlag      = &cli.BoolFlag{Name: "encrypted", Usage: "Encrypt the bundle, so that it is ordered before an operator can read it. Needs --sender-key-file, and --compare-key or --trust-operator.", EnvVars: program.EnvVars("encrypted")}
 	senderKeyFlag      = &cli.PathFlag{Name: "sender-key-file", Usage: "With --encrypted: file with the private key of an account that owns some ether, hex or protected. It signs the envelope, and pays nothing.", TakesFile: true, EnvVars: program.EnvVars("sender-key-file")}
 	senderPasswordFlag = &cli.PathFlag{Name: "sender-password-file", Usage: "File whose first line is the password of that key.", TakesFile: true, EnvVars: program.EnvVars("sender-password-file")}
 	compareFlag        = &cli.StringSliceFlag{Name: "compare-key", Usage: "With --encrypted: sharedseq RPCs of other operators, which must give the same key. One operator alone could give a key of its own.", EnvVars: program.EnvVars("compare-key")}
+	trustOperatorFlag  = &cli.BoolFlag{Name: "trust-operator", Usage: "With --encrypted: take the key of --rpc on its word, as from a node of your own.", EnvVars: program.EnvVars("trust-operator")}
 	gasFlag            = &cli.Uint64Flag{Name: "gas", Usage: "With --encrypted: the minimum gas that the envelope declares. Each relayed message needs 1000000.", DefaultText: "that of the transactions, and of one message for each relay step"}
 )
 
 // sender returns the key that signs the envelope, nil if the bundle is sent as it is.
 func sender(c *cli.Context) (*ecdsa.PrivateKey, error) {
 	if !c.Bool(encryptedFlag.Name) {
-		for _, name := range []string{senderKeyFlag.Name, compareFlag.Name, gasFlag.Name} {
+		for _, name := range []string{senderKeyFlag.Name, compareFlag.Name, trustOperatorFlag.Name, gasFlag.Name} {
 			if c.IsSet(name) { // who has forgotten the flag would show the bundle
 				return nil, program.UsageError("--%s: only with --%s", name, encryptedFlag.Name)
 			}
@@ -34,6 +37,16 @@ func sender(c *cli.Context) (*ecdsa.PrivateKey, error) {
 	}
 	if c.Path(senderKeyFlag.Name) == "" {
 		return nil, program.UsageError("--%s needs --%s, the key of an account that owns some ether", encryptedFlag.Name, senderKeyFlag.Name)
+	}
+	others := c.StringSlice(compareFlag.Name)
+	isOwn := func(url string) bool {
+		return strings.TrimRight(url, "/") == strings.TrimRight(c.String(program.RPCFlag.Name), "/")
+	}
+	switch {
+	case slices.ContainsFunc(others, isOwn):
+		return nil, program.UsageError("--%s names the operator of --%s: expected another, or --%s", compareFlag.Name, program.RPCFlag.Name, trustOperatorFlag.Name)
+	case len(others) == 0 && !c.Bool(trustOperatorFlag.Name):
+		return nil, program.UsageError("one operator could give out a key of its own: name another in --%s, or give --%s (changelog of v0.2.0, step 5 for apps)", compareFlag.Name, trustOperatorFlag.Name)
 	}
 	return readSenderKey(c)
 }
@@ -64,6 +77,9 @@ func (a *app) sendEncrypted(ctx context.Context, c *cli.Context, operator *clien
 	key, err := operator.EncryptionKey(ctx)
 	if err != nil {
 		return nil, program.CallError(err)
+	}
+	if c.Bool(trustOperatorFlag.Name) {
+		key.TrustOperator()
 	}
 	for _, url := range c.StringSlice(compareFlag.Name) {
 		other, err := keyAt(ctx, url)
