@@ -3,6 +3,7 @@
 import type { Client, Hash, Hex } from 'viem'
 import type { SendBundleReturnType } from './actions.js'
 import { hashesOf, signedAgain } from './again.js'
+import type { MaxTipsOption } from './caps.js'
 import { encodeBundle, hashBundle } from './encoding.js'
 import { encryptable, gasOf, lastSlot } from './encryptable.js'
 import { type EnvelopeSender, seal, addressOf } from './envelope.js'
@@ -11,32 +12,42 @@ import { onlyKnown, wholeNumber } from './input.js'
 import { checkMarks, type Unmarked } from './marks.js'
 import { fromRpcEncryptionKey, request } from './rpc.js'
 import { wasShown } from './shown.js'
-import { type SignBundleParameters, signUnseen } from './sign.js'
+import { signUnseen } from './sign.js'
 import type { Bundle, BundleItem, BundleOptions, EncryptionKey } from './types.js'
 import type { UnsignedItem } from './unsigned.js'
 
 export type GetEncryptionKeyParameters = {
   /** Clients of other operators, who all have to give the same key. One that gives you a key of its own can read what you send. */
   compareWith?: readonly Client[] | undefined
+  /** Takes the key on this operator's word, as from a node of your own, or from an operator that sequences alone. */
+  trustOperator?: boolean | undefined
 }
 
 /**
- * Asks for the key that bundles are encrypted to.
+ * Asks for the key that bundles are encrypted to. To encrypt to it, give `compareWith` or `trustOperator`.
  *
  * Errors: `SequencerUnavailableError` says why there is none; `EncryptionKeyError`.
  */
 export async function getEncryptionKey(client: Client, parameters: GetEncryptionKeyParameters = {}): Promise<EncryptionKey> {
-  onlyKnown('The request for the key', parameters, ['compareWith'])
+  onlyKnown('The request for the key', parameters, ['compareWith', 'trustOperator'])
+  const { compareWith = [], trustOperator } = parameters
   const ask = async (operator: Client) => fromRpcEncryptionKey(await request(operator, 'sharedseq_encryptionKey', []))
-  const [key, ...others] = await Promise.all([ask(client), ...(parameters.compareWith ?? []).map(ask)])
+  const [key, ...others] = await Promise.all([ask(client), ...compareWith.map(ask)])
   for (const other of others)
     if (other.set !== key.set || other.epoch !== key.epoch || other.publicKey !== key.publicKey)
       throw new EncryptionKeyError(
         `The operators have different keys, ${key.publicKey} of epoch ${key.epoch} and ${other.publicKey} of epoch ${other.epoch}: ` +
           'try again in a moment. If it stays so, they are of different sets, or one lies.',
       )
-  // A version that is too low would turn marks off.
-  return others.reduce((best, { protocol }) => ((protocol ?? 1) > (best.protocol ?? 1) ? { ...best, protocol } : best), key)
+  // A version that is too low would rule marks out.
+  const agreed = others.reduce((best, { protocol }) => ((protocol ?? 1) > (best.protocol ?? 1) ? { ...best, protocol } : best), key)
+  const confirmed = trustOperator === true || compareWith.some((other) => !sameOperator(client, other))
+  return confirmed ? agreed : { ...agreed, unconfirmed: true }
+}
+
+function sameOperator(a: Client, b: Client): boolean {
+  const urlOf = ({ transport }: Client): string | undefined => transport.url?.replace(/\/+$/, '')
+  return a.request === b.request || (urlOf(a) !== undefined && urlOf(a) === urlOf(b))
 }
 
 /** A transaction that is not signed yet. It needs `gas`: finding that out would show it to an operator. */
@@ -60,8 +71,7 @@ export type EncryptBundleParameters = {
   allowShown?: boolean | undefined
   /** As with `signBundle`. The marks also name `account`: once decrypted, the bundle can run only from its envelope. */
   mark?: boolean | undefined
-  onUnmarked?: SignBundleParameters['onUnmarked']
-}
+} & MaxTipsOption
 
 export type EncryptedBundle = SendBundleReturnType & {
   /** All that is sent. */
@@ -77,11 +87,16 @@ export type EncryptedBundle = SendBundleReturnType & {
 /**
  * Puts a bundle into an envelope. It calls no operator.
  *
- * Errors: `BundleFormError`, `EncryptionKeyError`.
+ * Errors: `BundleFormError`, `EncryptionKeyError`, `TipsTooHighError`.
  */
 export async function encryptBundle(parameters: EncryptBundleParameters): Promise<EncryptedBundle> {
-  onlyKnown('The request to encrypt', parameters, ['key', 'bundle', 'account', 'chains', 'minGas', 'allowShown', 'mark', 'onUnmarked'])
-  const { key, bundle: given, account, chains = [], allowShown, mark, onUnmarked } = parameters
+  onlyKnown('The request to encrypt', parameters, ['key', 'bundle', 'account', 'chains', 'minGas', 'allowShown', 'mark', 'maxTips'])
+  const { key, bundle: given, account, chains = [], allowShown, mark, maxTips } = parameters
+  if (key.unconfirmed)
+    throw new EncryptionKeyError(
+      "The key is one operator's word, which could be a key of its own: name another operator in compareWith, " +
+        'or set trustOperator (changelog of v0.2.0, step 5 for apps).',
+    )
   const minGas = wholeNumber(parameters.minGas ?? 0n)
   if (minGas === undefined) throw new BundleFormError(`minGas is ${parameters.minGas}: expected a whole number, 0 or more.`)
   const shown = given.items.findIndex(wasShown)
@@ -92,7 +107,7 @@ export async function encryptBundle(parameters: EncryptBundleParameters): Promis
     )
   const sender = addressOf(account)
   const options = { conditions: given.conditions, expirySlot: lastSlot(given, key) }
-  const { unmarked, ...signed } = await signUnseen({ ...given, chains, mark, onUnmarked }, key, { options, envelope: sender })
+  const { unmarked, ...signed } = await signUnseen({ ...given, chains, mark, maxTips }, key, { options, envelope: sender })
   const bundle = encryptable(await signedAgain({ ...given, ...signed }, () => options.expirySlot, { envelope: sender }), key)
   const { items, expirySlot } = bundle
   const gas = items.map(gasOf).reduce((sum, g) => sum + g)
@@ -120,18 +135,18 @@ export async function sendEncryptedBundle(client: Client, parameters: SendEncryp
     return parameters
   }
   // A misspelt compareWith, or a key that is not used, would leave the caller trusting this operator unawares.
-  onlyKnown('The request to send', parameters, ['bundle', 'account', 'compareWith', 'chains', 'minGas', 'allowShown', 'mark', 'onUnmarked'])
-  const { compareWith, ...rest } = parameters
-  return sendEncryptedBundle(client, await encryptBundle({ ...rest, key: await getEncryptionKey(client, { compareWith }) }))
+  onlyKnown('The request to send', parameters, ['bundle', 'account', 'compareWith', 'trustOperator', 'chains', 'minGas', 'allowShown', 'mark', 'maxTips'])
+  const { compareWith, trustOperator, ...rest } = parameters
+  return sendEncryptedBundle(client, await encryptBundle({ ...rest, key: await getEncryptionKey(client, { compareWith, trustOperator }) }))
 }
 
-export type SendEncryptedTransactionParameters = UnseenItem & Pick<EncryptBundleParameters, 'chains'> & GetEncryptionKeyParameters
+export type SendEncryptedTransactionParameters = UnseenItem & Pick<EncryptBundleParameters, 'chains' | 'mark' | 'maxTips'> & GetEncryptionKeyParameters
 
 /** Signs one transaction, and sends it with {@link sendEncryptedBundle}. Its account signs the envelope too. */
 export async function sendEncryptedTransaction(
   client: Client,
-  { chains, compareWith, ...item }: SendEncryptedTransactionParameters,
+  { chains, compareWith, trustOperator, mark, maxTips, ...item }: SendEncryptedTransactionParameters,
 ): Promise<EncryptedBundle & { hash: Hash }> {
-  const sent = await sendEncryptedBundle(client, { bundle: { items: [item] }, account: item.account, chains, compareWith })
+  const sent = await sendEncryptedBundle(client, { bundle: { items: [item] }, account: item.account, chains, compareWith, trustOperator, mark, maxTips })
   return { ...sent, hash: sent.hashes[0]! }
 }

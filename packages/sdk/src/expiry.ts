@@ -20,13 +20,18 @@ export const trustsClock = (client: Client): boolean => 'trustClock' in client &
 /** No operator takes a bundle that lasts longer. */
 export const furthestSlot = (): bigint => BigInt(now() + 600)
 
-/** Counts slots from an operator's, which could otherwise keep signatures valid for a year. Error: `BundleFormError`. */
+/** An operator's slot could otherwise keep signatures valid for a year. Error: `BundleFormError`, which names the remedy. */
+export function checkClock(slot: bigint, trustClock: boolean, remedy: string): void {
+  if (trustClock || slot <= now() + mostEarly) return
+  throw new BundleFormError(
+    `The operator's slot is ${Number(slot) - now()} s ahead of this machine's clock: set the clock, ${remedy}. ` +
+      'On a network for tests, use publicActionsSharedSequencer({ trustClock: true }) (changelog of v0.2.0, step 3 for apps).',
+  )
+}
+
+/** Counts slots from an operator's. Error: `BundleFormError`. */
 export function slotsFrom(slot: bigint, slots: bigint, slotSeconds: number, trustClock = false): bigint {
-  if (!trustClock && slot > now() + mostEarly)
-    throw new BundleFormError(
-      `The operator's slot is ${Number(slot) - now()} s ahead of this machine's clock: set the clock, ask another operator, or give expirySlot. ` +
-        'On a network for tests, use publicActionsSharedSequencer({ trustClock: true }).',
-    )
+  checkClock(slot, trustClock, 'ask another operator, or give expirySlot')
   return slot + (slots - 1n) * BigInt(Math.min(slotSeconds, longestSlot))
 }
 

@@ -461,7 +461,7 @@ export function toRpcIntent(intent: Pick<Intent, 'user' | 'calls'> & Partial<Int
 function fromRpcIntent({ version, ...i }: RpcIntent): Intent {
   return {
     ...i,
-    ...(version && { version: Number(version) as Intent['version'] }),
+    version: Number(version ?? 1) as Intent['version'],
     chains: i.chains.map(Number),
     calls: i.calls.map((call) => ({ ...call, chainId: Number(call.chainId), value: BigInt(call.value) })),
     gas: BigInt(i.gas),

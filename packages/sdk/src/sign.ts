@@ -2,7 +2,8 @@ import type { BaseError, Client, Hash } from 'viem'
 import { simulateBundle, suggestTips } from './actions.js'
 import { hasDeadline, hashesOf, remember } from './again.js'
 import { defaultSlots } from './bundle.js'
-import { BundleFormError, BundleSimulationError, SequencerUnavailableError } from './errors.js'
+import { checkTips, type MaxTipsOption, maxTipsOf } from './caps.js'
+import { BundleFormError, BundleSimulationError } from './errors.js'
 import { expiryOf } from './expiry.js'
 import { GasLimits } from './gas.js'
 import { wholeNumber } from './input.js'
@@ -12,7 +13,7 @@ import { ownedTerms, type Payer, paidBy, payerOf } from './rebate.js'
 import { signReplacement } from './replacement.js'
 import type { ErrorsAbi } from './revert.js'
 import { request } from './rpc.js'
-import { costsOf, guessGas, hasOpenFees, withFeesFor } from './tips.js'
+import { costsOf, guessGas, hasOpenFees, openTips, withFeesFor, withTipsUpTo } from './tips.js'
 import type { Bundle, BundleItem, BundleOptions, EncryptionKey, RelayItem, Simulation, TransactionItem } from './types.js'
 import { type Item, isUnsigned, itemsOf, type UnsignedItem } from './unsigned.js'
 
@@ -27,25 +28,21 @@ export type SignBundleParameters = {
    * @default The account of the unsigned items after the first, if it is one.
    */
   payer?: Payer | undefined
-  /** Signs the `replacementId` of a bundle without a `rebate`. Marks commit to who that is, so such a bundle has none without it. */
+  /** Signs the `replacementId` of a bundle without a `rebate`. Marks commit to who that is, so such a bundle needs it, or `mark: false`. */
   owner?: Payer | undefined
   /**
    * Marks the transactions, so that no leader can run one without the bundle. If you add terms or items afterwards, `sendBundle`
    * signs them again. It extends the expiry only if you gave neither `maxSlots` nor `expirySlot`.
-   * `true` fails rather than leave a transaction that it signs unmarked.
-   * @default If the set is at protocol version 3.
+   * If the operator says that its set is too old for marks, nothing is signed unless this is `false`.
+   * `true` also fails if a signer drops its mark, which `unmarked` otherwise reports.
    */
   mark?: boolean | undefined
   /** Clients of other operators. The transactions are marked if any of them is at protocol version 3. */
   compareWith?: readonly Client[] | undefined
-  /**
-   * Is called before an operator sees transactions that lack marks by its word alone. Throw to stop that.
-   * @default A warning on the console, once.
-   */
-  onUnmarked?: ((reason: string) => void) | undefined
   /** An ABI with the errors of contracts that the items reach, besides those in their own `abi`. */
   errors?: ErrorsAbi | undefined
-} & BundleOptions
+} & MaxTipsOption &
+  BundleOptions
 
 export type SignBundleReturnType = {
   /** What `sendBundle` takes. */
@@ -79,8 +76,8 @@ const defaultSimulationGas = 1_000_000n
  *
  * The operator reads what it simulates: for encrypted bundles, give the unsigned items to `encryptBundle` instead.
  *
- * Errors: `BundleFormError` for a field that it cannot sign, `BundleSimulationError` if the bundle would fail,
- * and those of `simulateBundle`.
+ * Errors: `BundleFormError` for a field that it cannot sign or a set without marks, `TipsTooHighError`, `BundleSimulationError` if
+ * the bundle would fail, and those of `simulateBundle`.
  *
  * @example
  * const { bundle } = await client.signBundle({
@@ -93,25 +90,26 @@ const defaultSimulationGas = 1_000_000n
  * })
  */
 export async function signBundle(client: Client, parameters: SignBundleParameters): Promise<SignBundleReturnType> {
-  const { chains, simulationGas = defaultSimulationGas, payer: named, owner: signing, mark, compareWith = [], onUnmarked = warnOnce, errors = [], items: _items, ...given } = parameters
+  const { chains, simulationGas = defaultSimulationGas, payer: named, owner: signing, mark, compareWith = [], maxTips: _maxTips, errors = [], items: _items, ...given } = parameters
   const items = itemsOf(parameters)
   const abi = [...items.flatMap((item) => (isUnsigned(item) && item.abi) || []), ...errors]
   const rebate = wholeNumber(given.rebate) ?? 0n
+  const maxTips = maxTipsOf(parameters, rebate)
   const payer = rebate > 0n ? (named ?? payerOf(items)) : undefined
   const owner = payer ?? (given.replacementId && signing)
   const byId = await clientsById(chains)
   // An operator may be too old to suggest any, or out of reach.
   const tips = items.some((item) => isUnsigned(item) && item.maxPriorityFeePerGas === undefined) ? await suggestTips(client).catch(() => []) : []
-  const prepareAll = () => prepare(items, byId, Number(given.maxSlots ?? defaultSlots), tips)
-  let prepared = await prepareAll()
+  // Only once: whoever has seen two versions with different nonces can run both.
+  let prepared = await prepare(items, byId, Number(given.maxSlots ?? defaultSlots), tips)
   const { whyNot, ...options } = await planMarks([client, ...compareWith], given, items, mark, !!owner)
-  if (!mark && (whyNot === tooOld || whyNot === notSaid)) onUnmarked(whyNot)
   const gas = new GasLimits(items, BigInt(simulationGas), whyNot ? 0n : markGas, abi)
-  // What the operator simulates it could also run, so that has marks too.
+  const limitOf = (i: number) => gas.of(i)
+  // What the operator simulates it could also run, so that has marks too. Its gas limits are ample, so its tips may have to be lower.
   const sign = async (terms: BundleOptions): Promise<Bundle> => {
     const { expirySlot } = terms
     const marking = whyNot || expirySlot === undefined ? undefined : { options: { ...terms, expirySlot }, owner: owner?.address }
-    const signed = await signAll(prepared, (i) => gas.of(i), marking)
+    const signed = await signAll(withTipsUpTo(maxTips, prepared, limitOf), limitOf, marking)
     unmarked(signed, items, whyNot, mark) // before the operator sees it
     return { ...terms, items: signed }
   }
@@ -120,18 +118,12 @@ export async function signBundle(client: Client, parameters: SignBundleParameter
   let signed: Bundle | undefined
   let simulation: Simulation | undefined
   if (!gas.allGiven || (payer && prepared.some(paidBy(payer)))) {
-    for (let deadline: number | undefined; ; ) {
+    do {
       signed = await sign(simulated)
-      simulation = await simulateBundle(client, signed)
-      deadline ??= Date.now() + noncePatience
-      if (foundWrongNonce(simulation, items) && Date.now() < deadline) {
-        // The rollup's node and the sequencer's hear of an account's newest transactions at different times.
-        await new Promise((resolve) => setTimeout(resolve, 100))
-        prepared = await prepareAll()
-      } else if (gas.settle(simulation)) break
-    }
+      simulation = await simulatePatiently(client, signed, items)
+    } while (!gas.settle(simulation))
   }
-  const used = simulation?.items ?? guessGas(prepared, (i) => gas.of(i))
+  const used = simulation?.items ?? guessGas(prepared, limitOf)
   const { room, relays } = costsOf(prepared, used, tips)
   // The rebate comes out of one chain's vault, and only tips on that chain pay for its room.
   const home = items[0]?.chainId
@@ -144,6 +136,7 @@ export async function signBundle(client: Client, parameters: SignBundleParameter
       : withFeesFor(payer ? rebate + max(room, relays) : relays, pays, prepared, used)
   const raised = paying.some((p, i) => p !== prepared[i])
   prepared = paying
+  checkTips(openTips(prepared, limitOf), maxTips)
   if (owner) signed = await signReplacement(await sign(await ownedTerms(client, options, chains)), owner)
   else signed = signed && !raised ? { ...options, items: signed.items } : await sign(options)
   if ((owner || raised) && simulation) {
@@ -151,7 +144,7 @@ export async function signBundle(client: Client, parameters: SignBundleParameter
     if (!simulation.success) throw new BundleSimulationError(simulation, [], abi)
   }
   const hashes = hashesOf(signed)
-  if (!whyNot) remember({ bundle: signed, prepared, gasOf: (i) => gas.of(i), extensible: !hasDeadline(given), hashes })
+  if (!whyNot) remember({ bundle: signed, prepared, gasOf: limitOf, extensible: !hasDeadline(given), hashes })
   return { bundle: signed, hashes, simulation, unmarked: unmarked(signed.items, items, whyNot) }
 }
 
@@ -165,20 +158,21 @@ async function planMarks(
 ): Promise<BundleOptions & { whyNot?: string }> {
   if (mark === false) return { ...given, whyNot: 'marks are turned off' }
   if (!items.some(isUnsigned)) return { ...given, whyNot: signedBefore }
-  if (given.replacementId && !hasOwner) return { ...given, whyNot: 'who signs the replacementId is not known: set owner' }
+  if (given.replacementId && !hasOwner) throw cannotMark('Marks commit to who signs the replacementId', 'set owner')
   // Those to compare with must answer, unless one knows of marks.
   const answers = await Promise.allSettled(others.map(takesMarks))
   const othersMark = answers.some((a) => a.status === 'fulfilled' && a.value)
   const silent = answers.find((a) => a.status === 'rejected')
-  const marks = othersMark || takesMarks(client)
-  if (silent && !(await marks)) throw silent.reason
+  let marks: boolean
   try {
-    if (!(await marks)) return { ...given, whyNot: tooOld }
+    marks = othersMark || (await takesMarks(client))
   } catch (error) {
-    // With all gas given, a bundle can be signed where no operator is reachable.
-    if (!(error instanceof SequencerUnavailableError) && items.some((item) => isUnsigned(item) && item.gas === undefined)) throw error
-    return { ...given, whyNot: notSaid }
+    // With all gas and the last slot given, a bundle can be signed where no operator is reachable.
+    if (given.expirySlot !== undefined) return given
+    const needsOperator = items.some((item) => isUnsigned(item) && item.gas === undefined)
+    throw needsOperator ? error : cannotMark('The operator does not answer, and marks commit to the last slot', 'give expirySlot', error as Error)
   }
+  if (!marks) throw silent?.reason ?? tooOld()
   if (given.expirySlot !== undefined) return given
   const { maxSlots, ...rest } = given
   return { ...rest, expirySlot: await expiryOf(client, maxSlots) }
@@ -193,16 +187,14 @@ async function takesMarks(operator: Client): Promise<boolean> {
   }
 }
 
-let warned = false
-
-function warnOnce(reason: string): void {
-  if (!warned) console.warn(`A bundle is signed without marks, as ${reason}: a leader could run its transactions alone. Set mark: true to refuse that, or mark: false to accept it.`)
-  warned = true
+function cannotMark(why: string, remedy: string, cause?: Error): BundleFormError {
+  const optOut = 'With mark: false, a leader could run each transaction alone (changelog of v0.2.0, step 4 for apps).'
+  return new BundleFormError(`${why}: ${remedy}. ${optOut}`, { cause })
 }
 
-const notSaid = 'the operator has not said which protocol version the set is at'
+const tooOld = () => cannotMark(`The operator says that its set has not activated protocol version ${marksVersion}, which has marks`, 'ask another operator')
+
 const methodNotFound = -32601
-const tooOld = `the set has not activated protocol version ${marksVersion}`
 const signedBefore = 'it was signed before, without a mark'
 
 /** Says why signed items have no mark. Error: `BundleFormError` if one that was to be signed lacks a required one. */
@@ -213,24 +205,25 @@ function unmarked(signed: readonly BundleItem[], items: readonly Item[], whyNot:
   return all
 }
 
-/** Signs as {@link signBundle} does, without an operator that could be shown anything. It marks if `protocol` allows it. */
+/** Signs as {@link signBundle} does, without an operator that could be shown anything. */
 export async function signUnseen(
   parameters: SignBundleParameters,
   { protocol = 1, minTips = {} }: EncryptionKey,
   marking: Marking,
 ): Promise<{ items: BundleItem[]; unmarked: Unmarked[] }> {
   const items = itemsOf(parameters)
-  const { chains, maxSlots = defaultSlots, mark, onUnmarked = warnOnce } = parameters
-  const whyNot = mark === false ? 'marks are turned off' : protocol < marksVersion ? tooOld : undefined
+  const { chains, maxSlots = defaultSlots, mark } = parameters
+  const whyNot = mark === false ? 'marks are turned off' : undefined
   for (const [i, item] of items.entries())
     if (isUnsigned(item) && !item.gas)
       throw new BundleFormError(`Item ${i} has no gas: give its limit, as estimating it would show it to an operator.`)
   let signed = items as BundleItem[]
   if (items.some(isUnsigned)) {
     const gas = (i: number) => (items[i] as UnsignedItem).gas! + (whyNot ? 0n : markGas)
-    if (whyNot && mark === undefined) onUnmarked(whyNot)
+    if (!whyNot && protocol < marksVersion) throw tooOld()
     const tips = Object.entries(minTips).map(([chain, minimum]) => ({ chainId: Number(chain), minimum, suggested: minimum }))
     const prepared = await prepare(items, await clientsById(chains), Number(maxSlots), tips)
+    checkTips(openTips(prepared, gas), maxTipsOf(parameters))
     signed = await signAll(prepared, gas, whyNot ? undefined : marking)
     const extensible = !hasDeadline(parameters)
     if (!whyNot) remember({ bundle: { ...marking.options, items: signed }, prepared, gasOf: gas, extensible, envelope: marking.envelope, hashes: [] })
@@ -238,11 +231,22 @@ export async function signUnseen(
   return { items: signed, unmarked: unmarked(signed, items, whyNot, mark) }
 }
 
-/** How long signBundle asks for nonces again that do not fit, in ms. */
+/** How long signBundle waits for the operator to hear of an account's earlier transactions, in ms. */
 const noncePatience = 2_000
 
-/** Whether a simulation failed because of a nonce that signBundle has found out. */
-function foundWrongNonce({ failure }: Simulation, items: SignBundleParameters['items']): boolean {
+/** The rollup's node and the sequencer's hear of an account's newest transactions at different times. */
+async function simulatePatiently(client: Client, bundle: Bundle, items: readonly Item[]): Promise<Simulation> {
+  let simulation = await simulateBundle(client, bundle)
+  const deadline = Date.now() + noncePatience
+  while (isBehind(simulation, items) && Date.now() < deadline) {
+    await new Promise((resolve) => setTimeout(resolve, 100))
+    simulation = await simulateBundle(client, bundle)
+  }
+  return simulation
+}
+
+/** Whether a simulation has not yet reached a nonce that signBundle has found out. */
+function isBehind({ failure }: Simulation, items: readonly Item[]): boolean {
   const item = failure?.item === undefined ? undefined : items[failure.item]
-  return !!item && isUnsigned(item) && item.nonce === undefined && /nonce too (low|high)/.test(failure!.reason)
+  return !!item && isUnsigned(item) && item.nonce === undefined && failure!.reason.includes('nonce too high')
 }

@@ -36,6 +36,22 @@ export function costsOf(prepared: Items, used: Used, tips: readonly Tips[]): { r
   return costs
 }
 
+/** The most wei that the priority fees which were left to the SDK can cost. */
+export function openTips(prepared: Items, limitOf: (i: number) => bigint): bigint {
+  return prepared.reduce((sum, p, i) => (hasOpenFees(p) ? sum + limitOf(i) * p.maxPriorityFeePerGas : sum), 0n)
+}
+
+/** Lowers those priority fees until they can cost at most an amount. */
+export function withTipsUpTo(maxTips: bigint, prepared: Items, limitOf: (i: number) => bigint): Items {
+  const tips = openTips(prepared, limitOf)
+  if (tips <= maxTips) return prepared
+  return prepared.map((p) => {
+    if (!hasOpenFees(p)) return p
+    const lower = (p.maxPriorityFeePerGas * maxTips) / tips
+    return { ...p, maxFeePerGas: p.maxFeePerGas - p.maxPriorityFeePerGas + lower, maxPriorityFeePerGas: lower }
+  })
+}
+
 /** Raises some items' priority fees until they pay an amount, and a tenth more: the bundle may use less gas when it runs. */
 export function withFeesFor(wei: bigint, pays: (p: Prepared | BundleItem, i: number) => p is Prepared, prepared: Items, used: Used): Items {
   const gas = used.reduce((sum, { item, gasUsed, carrier }) => (!carrier && pays(prepared[item]!, item) ? sum + gasUsed : sum), 0n)

@@ -226,6 +226,8 @@ export type EncryptionKey = {
   protocol?: number | undefined
   /** The wei per gas below which a decrypted bundle fails, for the chains that ask for any. */
   minTips?: Record<number, bigint> | undefined
+  /** It was asked for without another operator in `compareWith`, and without `trustOperator`. Nothing is encrypted to it. */
+  unconfirmed?: true | undefined
 }
 
 /** Names a log on a chain, as the OP Stack's interop specification does. */
@@ -382,7 +384,7 @@ export type IntentCall = {
 
 /** What a user signs for synchronous calls. They happen in order, all or none. */
 export type Intent = {
-  /** Of the router that the contracts use. @default 1 */
+  /** Of the router that the contracts use. In a signed intent, as on the wire, none means the first. @default 2 */
   version?: 1 | 2 | undefined
   user: Address
   /** All that the calls reach. The first is the user's home chain, which has the nonces and deposits. */

@@ -1,6 +1,7 @@
 import { type Address, BaseError, type Client, type Hash, type Hex, isAddressEqual, keccak256, type LocalAccount, parseTransaction } from 'viem'
 import { estimateFeesPerGas, getTransactionCount, sendRawTransaction, waitForTransactionReceipt } from 'viem/actions'
 import { chainIdOf } from './bundle.js'
+import { checkTips, type MaxTipsOption, maxTipsOf } from './caps.js'
 import { checkOptions } from './input.js'
 import { accountKey, type Use, usesOf } from './nonces.js'
 import { clientsById } from './prepare.js'
@@ -13,7 +14,7 @@ export type VoidBundleParameters = {
   chains: readonly Client[]
   /** Who signs: transactions of other accounts stay as they are. */
   accounts: readonly Pick<LocalAccount, 'address' | 'signTransaction'>[]
-}
+} & MaxTipsOption
 
 export type VoidBundleReturnType = {
   chainId: number
@@ -66,7 +67,8 @@ const more = (wei: bigint | undefined) => ((wei ?? 0n) * 5n) / 4n + 1n
  * if (status.state === 'failed') await voidBundle({ bundle, chains: [rollupA, rollupB], accounts: [account] })
  */
 export async function voidBundle({ bundle, chains, accounts, ...rest }: VoidBundleParameters): Promise<VoidBundleReturnType & { remaining: Unvoided[] }> {
-  checkOptions('voidBundle', rest, ['bundle', 'chains', 'accounts'])
+  checkOptions('voidBundle', rest, ['bundle', 'chains', 'accounts', 'maxTips'])
+  const tips = { total: 0n, most: maxTipsOf(rest) }
   const clientOf = await clientsById(chains)
   const voided: VoidBundleReturnType = []
   const remaining: Unvoided[] = []
@@ -84,7 +86,7 @@ export async function voidBundle({ bundle, chains, accounts, ...rest }: VoidBund
         const client = clientOf(chainId)
         if (nonce < (await getTransactionCount(client, { address, blockTag: 'latest' }))) continue
         if (!account) throw new Error('its signer is not among the accounts')
-        const hash = await useUp(client, account, use, transaction, newest.get(accountKey(chainId, address)))
+        const hash = await useUp(client, account, use, transaction, tips, newest.get(accountKey(chainId, address)))
         newest.set(accountKey(chainId, address), { nonce, hash })
         voided.push({ chainId, voided: transactionHash, hash })
       } catch (error) {
@@ -100,12 +102,13 @@ export async function voidBundle({ bundle, chains, accounts, ...rest }: VoidBund
 
 type Sent = { nonce: number; hash: Hash }
 
-/** Sends an empty transaction with a nonce. `before` is the account's previous one. */
+/** Sends an empty transaction with a nonce. `tips` adds up those that chains have suggested. `before` is the account's previous one. */
 async function useUp(
   client: Client,
   account: VoidBundleParameters['accounts'][number],
   { chainId, address, nonce, authorization }: Use,
   transaction: Hex,
+  tips: { total: bigint; most: bigint },
   before: Sent | undefined,
 ): Promise<Hash> {
   if (before?.nonce !== nonce - 1) {
@@ -115,6 +118,9 @@ async function useUp(
   // The fees around an authorization may be a stranger's choice, and there is nothing to outbid.
   const signed = authorization ? undefined : parseTransaction(transaction)
   const fees = await estimateFeesPerGas(client)
+  const total = tips.total + gas * fees.maxPriorityFeePerGas
+  checkTips(total, tips.most)
+  tips.total = total
   const max = (a: bigint, b: bigint) => (a > b ? a : b)
   const serializedTransaction = await account.signTransaction({
     type: 'eip1559',

@@ -7,7 +7,7 @@ import { Wallet } from 'ethers'
 import * as viem from 'viem'
 import { entryPoint08Abi, toPackedUserOperation } from 'viem/account-abstraction'
 import { generatePrivateKey, privateKeyToAccount } from 'viem/accounts'
-import type { Devnet } from './devnet.js'
+import { type Devnet, deployFirstRouter } from './devnet.js'
 import { type Artifact, compile, tools } from './solc.js'
 import { answerOf, trustOf } from './spec/certificates.js'
 import { specification } from './spec/schema.js'
@@ -27,6 +27,7 @@ async function appOn({ endpoints, fund }: Devnet, version: 1 | 2, artifacts: Rec
   const key = generatePrivateKey()
   const account = privateKeyToAccount(key)
   await fund(account.address, '10')
+  if (version === 1) await deployFirstRouter(endpoints, account)
   const client = viem.createClient({ transport: viem.http(endpoints.sharedSequencer, { retryCount: 8 }), pollingInterval: 100 }).extend(sdk.publicActionsSharedSequencer())
   const on = (id: number) => viem.createWalletClient({ account, transport: viem.http(endpoints.chains[id]!.rpc), pollingInterval: 100 }).extend(viem.publicActions)
   const mined = async (id: number, hash: Promise<viem.Hash>) => {
@@ -41,7 +42,7 @@ async function appOn({ endpoints, fund }: Devnet, version: 1 | 2, artifacts: Rec
   const read = ({ chainId, ...contract }: Contract, functionName: string, ...args: unknown[]) => on(chainId).readContract({ ...contract, functionName, args })
   const [counter] = await Promise.all([deploy(B, artifacts.Counter), mined(A, sdk.depositToRouter(on(A), { version, value: ether }))])
   const front = await deploy(A, artifacts.Front, version, counter.address)
-  const options = { version, account, homeChainId: A, validFor: 120, errors: counter.abi }
+  const options = { version, account, homeChainId: A, validFor: 120, maxFee: ether / 10n, errors: counter.abi }
   const wait = ({ bundleHash }: sdk.SendBundleReturnType) => client.waitForBundle({ bundleHash, throwOnFailure: true, errors: counter.abi, timeout: 0 })
   const run = async (calls: readonly unknown[], more: object = {}) => {
     const sent = await client.writeSyncCalls({ ...options, calls, ...more })
@@ -95,14 +96,14 @@ async function ownAccount({ client, on, mined, read, account, front, counter, ru
   const balance = await on(A).getBalance(account)
   await run([{ ...call(counter, 'hit'), value: 2n * ether }], { account: on(A), homeChainId: undefined })
   assert.deepEqual([await on(A).getBalance(account), await on(B).getBalance(counter)], [balance - 2n * ether, 2n * ether])
-  const proxy = sdk.proxyOf(A, account.address, { version: 2 })
-  const caller = (id: number) => client.readSyncContract({ ...counter, version: 2, functionName: 'caller', account: on(id) })
+  const proxy = sdk.proxyOf(A, account.address)
+  const caller = (id: number) => client.readSyncContract({ ...counter, functionName: 'caller', account: on(id) })
   assert.deepEqual([await caller(A), await caller(B)], [proxy, account.address])
 
   // A keeper's plain transaction hands the remote user an NFT.
   await mined(B, on(B).writeContract({ ...counter, functionName: 'reward', chain: null }))
   const data = viem.encodeFunctionData(call(counter, 'transferFrom', proxy, account.address, 1n))
-  await mined(B, sdk.actAsProxy(on(B), { version: 2, homeChainId: A, to: counter.address, data }))
+  await mined(B, sdk.actAsProxy(on(B), { homeChainId: A, to: counter.address, data }))
   assert.equal(await read(counter, 'ownerOf', 1n), account.address)
 }
 
@@ -114,7 +115,7 @@ async function sponsored({ client, on, mined, account: sponsor, front, options, 
   await mined(A, sdk.enableIntents(on(A), { account, replace: true }))
 
   const calls = [call(front, 'hit', 0n)]
-  const deposit = () => sdk.getRouterDeposit(on(A), { version: 2, address: sponsor.address })
+  const deposit = () => sdk.getRouterDeposit(on(A), { address: sponsor.address })
   const before = await deposit()
   const { intent, items } = await run(calls, { account, sponsor })
   const { logs } = await on(A).getTransactionReceipt({ hash: items[0]!.transactionHash })
@@ -122,7 +123,11 @@ async function sponsored({ client, on, mined, account: sponsor, front, options, 
   const digest = viem.hashTypedData(sdk.intentTypedData(intent))
   assert.deepEqual(executed?.args, { digest, user: account.address, payer: sponsor.address, nonce: intent.nonce, fee: before - (await deposit()) })
 
-  const revoked = await sdk.signIntent(await client.prepareIntent({ ...options, account, sponsor, calls }), sponsor)
+  const cancelled = await sdk.signIntent(await client.prepareIntent({ account: sponsor, calls }), sponsor)
+  await mined(A, sdk.cancelIntentNonce(on(A), { nonce: cancelled.nonce }))
+  await assert.rejects(client.sendIntent(cancelled), { kind: 'nonce-used' })
+
+  const revoked = await sdk.sponsorIntent(await client.prepareIntent({ ...options, account, sponsor, calls }), sponsor, options)
   await assert.rejects(sdk.revokeSponsorship(on(B), { intent: revoked }), /revokes nothing/)
   await mined(A, sdk.revokeSponsorship(on(A), { intent: revoked }))
   await assert.rejects(client.sendIntent(await sdk.signIntent(revoked, account)).then(wait), /revoked/)
@@ -141,8 +146,10 @@ async function proposedGas({ key, version, client, front, run, simulate, count }
   assert.ok((await simulate([call(front, 'hit', 0n)])).gas < 500_000n)
   const careful = [call(front, 'hit', 1_000_000n), call(front, 'hit', 6_000_000n), call(front, 'hitIf', 2_000_000n)]
   await Promise.all(careful.map((one) => run([one], { account: new Wallet(key) })))
-  // The contract would catch the revert of the wrong router.
-  for (const named of [version, undefined]) assert.equal(await client.readSyncContract({ ...front, version: named, functionName: 'n' }), before + 3n)
+  assert.equal(await client.readSyncContract({ ...front, version, functionName: 'n' }), before + 3n)
+  // An operator finds the router of a read without a version, although the contract catches the revert of the wrong one.
+  const unversioned = { chainId: viem.toHex(A), to: front.address, data: viem.encodeFunctionData(call(front, 'n')) }
+  assert.equal(BigInt(await client.request({ method: 'sharedseq_call', params: [unversioned] } as never)), before + 3n)
 }
 
 async function messages({ version, client, on, account, front, counter, simulate }: App) {

@@ -463,7 +463,7 @@ describe('a devnet with two rollups', { timeout: pace * 20 * 60_000 }, () => {
       const item = { chainId: A, account, to: zeroAddress, gas: 21_000n, maxPriorityFeePerGas }
       const waits = { firstSlot: slot + 300n, expirySlot: slot + 400n, replacementId }
       const conditions = [{ chainId: A, timestampMax: slot + 350n }]
-      const { bundle } = await client().signBundle({ chains: rollups(), items: [item], ...waits, conditions })
+      const { bundle } = await client().signBundle({ chains: rollups(), items: [item], ...waits, conditions, mark: false })
       return signReplacement(bundle, account)
     }
     const first = await client().sendBundle(await sign(1000n))
@@ -528,7 +528,7 @@ describe('a devnet with two rollups', { timeout: pace * 20 * 60_000 }, () => {
   })
 
   const encryptionKey = () =>
-    until(() => client().getEncryptionKey().catch((error) => void assert.ok(error instanceof SequencerUnavailableError, error)))
+    until(() => client().getEncryptionKey({ trustOperator: true }).catch((error) => void assert.ok(error instanceof SequencerUnavailableError, error)))
 
   test('an encrypted bundle runs on both rollups', async () => {
     const { epoch, solo, slot } = await encryptionKey()
@@ -536,6 +536,7 @@ describe('a devnet with two rollups', { timeout: pace * 20 * 60_000 }, () => {
     const [account, fresh] = [user(9), privateKeyToAccount(generatePrivateKey())]
     const { bundleHash, hashes } = await client().sendEncryptedBundle({
       account,
+      trustOperator: true,
       chains: rollups(),
       bundle: {
         items: [
@@ -558,14 +559,14 @@ describe('a devnet with two rollups', { timeout: pace * 20 * 60_000 }, () => {
 
   test('an encrypted transaction runs, is refused, or fails', async () => {
     const key = await encryptionKey()
-    const one = { chains: rollups(), chainId: A, account: user(9), to: zeroAddress, gas: 21_000n }
+    const one = { chains: rollups(), trustOperator: true, chainId: A, account: user(9), to: zeroAddress, gas: 21_000n }
     const sent = await client().sendEncryptedTransaction(one)
     await client().waitForBundle({ bundleHash: sent.bundleHash, throwOnFailure: true })
     assert.equal((await receiptOf(A, sent.hash)).status, 'success')
 
     const account = privateKeyToAccount(generatePrivateKey())
     await assert.rejects(client().sendEncryptedTransaction({ ...one, account }), { kind: 'unfunded' })
-    const { chains, ...item } = one
+    const { chains, trustOperator: _, ...item } = one
     const stale = await client().encryptBundle({ key: { ...key, epoch: 99n }, account: one.account, chains, bundle: { items: [item], maxSlots: 99 } })
     await assert.rejects(client().sendEncryptedBundle(stale), { kind: 'epoch' })
     await assert.rejects(client().sendEncryptedBundle({ ...stale, envelope: '0xc0' }), { kind: 'envelope' })

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { p256 } from '@noble/curves/p256'
 import { secp256k1 } from '@noble/curves/secp256k1'
-import { bundle, type EnvelopeSender, encryptBundle, publicActionsSharedSequencer } from '@op-shared-sequencer/sdk'
+import { bundle, type EnvelopeSender, encryptBundle, markGas, publicActionsSharedSequencer } from '@op-shared-sequencer/sdk'
 import {
   concat,
   createClient,
@@ -32,7 +32,7 @@ function operator(key: object = {}, more: object = {}) {
   const answers: Record<string, unknown> = {
     sharedseq_encryptionKey: {
       ...{ set: zeroHash, epoch: '0x1', publicKey: publicKey(5n), threshold: '0x2', parts: '0x4', holders: [], solo: false },
-      ...{ graceSeconds: '0x3c', slot: '0x64', slotSeconds: '0x2', ...key },
+      ...{ graceSeconds: '0x3c', slot: '0x64', slotSeconds: '0x2', protocol: '0x3', ...key },
     },
     sharedseq_sendEncryptedBundle: {},
     sharedseq_simulateBundle: { success: true, slot: '0x1', items: [{ item: 0, chainId: 901, blockNumber: 1, status: 1, gasUsed: 21_000 }] },
@@ -49,7 +49,7 @@ function operator(key: object = {}, more: object = {}) {
   return { calls, client: createClient({ transport: custom({ request }, { retryCount: 0 }) }).extend(publicActionsSharedSequencer()) }
 }
 
-const key = await operator().client.getEncryptionKey()
+const key = await operator().client.getEncryptionKey({ trustOperator: true })
 const fields = (envelope: Hex) => fromRlp(envelope) as [Hex[], Hex, Hex]
 
 test('an envelope tells chains, rounded gas and size, and is another each time', async () => {
@@ -68,7 +68,7 @@ test('an envelope tells chains, rounded gas and size, and is another each time',
 test('nobody is shown the transaction, also when sending fails', async () => {
   for (const refuses of ['nothing', 'sharedseq_encryptionKey', 'sharedseq_sendEncryptedBundle']) {
     const { client, calls } = operator({}, { [refuses]: undefined })
-    const sending = client.sendEncryptedTransaction({ chains: [client], chainId: 901, account, to, gas: 21_000n })
+    const sending = client.sendEncryptedTransaction({ chains: [client], trustOperator: true, chainId: 901, account, to, gas: 21_000n })
     await (refuses === 'nothing' ? sending : assert.rejects(sending, { name: 'SequencerUnavailableError' }))
     assert.ok(!JSON.stringify(calls).includes(to.slice(2)))
   }
@@ -76,10 +76,10 @@ test('nobody is shown the transaction, also when sending fails', async () => {
 
 test('what signBundle has simulated is not taken for a secret', async () => {
   const { client } = operator()
-  const simulated = (await client.signBundle({ chains: [], items: [{ ...item, gas: undefined }] })).bundle
+  const simulated = (await client.signBundle({ chains: [], mark: false, items: [{ ...item, gas: undefined }] })).bundle
   await assert.rejects(encryptBundle({ key, account, bundle: { ...simulated } }), /has read item 0 already/)
   await encryptBundle({ key, account, bundle: simulated, allowShown: true })
-  await encryptBundle({ key, account, bundle: (await client.signBundle({ chains: [], items: [item] })).bundle })
+  await encryptBundle({ key, account, bundle: (await client.signBundle({ chains: [], mark: false, items: [item] })).bundle })
 })
 
 test('nothing is sent unless all operators give the same key', async () => {
@@ -88,11 +88,18 @@ test('nothing is sent unless all operators give the same key', async () => {
   for (const other of [{ publicKey: publicKey(6n) }, { epoch: '0x2' }, { set: keccak256('0x') }])
     await assert.rejects(send(operator(other)), { name: 'EncryptionKeyError' })
   await assert.rejects(send(operator({}, { sharedseq_encryptionKey: undefined })), /not now/)
-  await assert.rejects(client.sendEncryptedTransaction({ ...item, compare: [client] } as never), /has compare,/)
+  await assert.rejects(client.sendEncryptedTransaction({ ...item, compare: [client] } as never), /compareWith/)
   await assert.rejects(client.sendEncryptedBundle({ key, account, bundle: { items: [item] } } as never), /has key,/)
+  for (const alone of [{}, { compareWith: [] }, { compareWith: [client] }, { trustOperator: false }]) {
+    await assert.rejects(client.sendEncryptedTransaction({ ...item, ...alone }), /name another operator in compareWith, or set trustOperator/)
+    await assert.rejects(encryptBundle({ key: { ...(await client.getEncryptionKey(alone)) }, account, bundle: { items: [item] } }), /trustOperator/)
+  }
   assert.ok(calls.every(({ method }) => method === 'sharedseq_encryptionKey'))
   await send(operator({ slot: '0x66' }))
-  await assert.rejects(operator({ publicKey: '0x00' }).client.sendEncryptedTransaction(item), /no compressed point/)
+  await assert.rejects(operator({ publicKey: '0x00' }).client.sendEncryptedTransaction({ ...item, trustOperator: true }), /no compressed point/)
+  const old = operator({ protocol: '0x2' }).client
+  await assert.rejects(old.sendEncryptedTransaction({ ...item, trustOperator: true }), /With mark: false/)
+  await old.sendEncryptedTransaction({ ...item, trustOperator: true, mark: false })
 })
 
 test('signatures of all signers get the one form', async () => {
@@ -121,7 +128,7 @@ test('what operators would refuse after decrypting is refused before', async () 
     const slots = Array.from({ length: cost - 3 }, (_, i) => [toHex(i, { size: 32 }), zeroHash])
     return one.condition(901, { timestampMin: 1n, blockNumberMin: 0n, knownAccounts: { [to]: Object.fromEntries(slots) } })
   }
-  for (const good of [costing(10), one.within(4), { items: [{ ...item, gas: 8_000_000n }] }]) await encryptBundle({ key, account, bundle: good })
+  for (const good of [costing(10), one.within(4), { items: [{ ...item, gas: 8_000_000n - markGas }] }]) await encryptBundle({ key, account, bundle: good })
   for (const [bad, message] of [
     [bundle(), /no items/],
     [{ items: Array(33).fill(one.items[0]) }, /33 items/],
@@ -139,7 +146,7 @@ test('what operators would refuse after decrypting is refused before', async () 
     [bundle().transaction(901, '0x02ff'), /expected a signed/],
     [bundle().transaction(901, serializeTransaction(transfer)), /expected a signed/],
     [{ items: [{ ...item, gas: undefined }] }, /has no gas/],
-    [{ items: [{ ...item, gas: 8_000_001n }] }, /needs 8000001 gas/],
+    [{ items: [{ ...item, gas: 8_000_001n - markGas }] }, /needs 8000001 gas/],
     [{ items: [{ ...item, data: toHex(1, { size: 32 * 1024 }) }] }, /may have 32768/],
   ] as const)
     await assert.rejects(encryptBundle({ key, account, bundle: bad as never }), { name: 'BundleFormError', message })

@@ -63,7 +63,7 @@ describe('marks', () => {
 
   test('the owner of a replacement ID signs it', async () => {
     check((await sign({ replacementId, owner: bob })).bundle)
-    assert.match((await sign({ replacementId })).unmarked[0]!.reason, /set owner/)
+    await assert.rejects(sign({ replacementId }), /set owner\. With mark: false/)
   })
 
   test('it says which transactions have no mark, and why', async () => {
@@ -81,11 +81,11 @@ describe('marks', () => {
 
     const gone = await serve({})
     await gone.close()
-    assert.match((await sign({}, gone.http)).unmarked[1]!.reason, /has not said/)
+    await assert.rejects(sign({}, gone.http), /give expirySlot\. With mark: false/)
+    check((await sign({ expirySlot: 104n }, gone.http)).bundle)
     version = '0x2'
-    const old = await sign()
+    const old = await sign({ mark: false })
     assert.deepEqual([old.unmarked.map((u) => u.item), gasOf(old.bundle, 0), old.bundle.expirySlot], [[0, 2], 21_000n, undefined])
-    await assert.rejects(sign({ mark: true }), /has not activated protocol version 3/)
   })
 
   test('those of an encrypted bundle name the sender of its envelope', async () => {
@@ -124,10 +124,10 @@ describe('marks', () => {
     return { sent, client: createClient({ transport: custom({ request }, { retryCount: 0 }) }) }
   }
 
-  test("one operator's word weakens no bundle unnoticed", async () => {
+  test("one operator's word weakens no bundle", async () => {
     version = '0x2'
     check((await sign({ compareWith: [another(100).client] })).bundle)
-    await assert.rejects(sign({ items: [{ ...items[0], gas: undefined }], onUnmarked: assert.fail }), /has not activated/)
+    await assert.rejects(sign({ items: [{ ...items[0], gas: undefined }] }), /has not activated protocol version 3.*mark: false/)
     assert.ok(!operator.calls.some((c) => c.method === 'sharedseq_simulateBundle'))
     await assert.rejects(signBundle(another(Math.floor(Date.now() / 1000) + 86_400).client, { chains: [], items }), /ahead of this machine's clock/)
   })

@@ -4,9 +4,11 @@ import {
   type Bundle,
   BundleFormError,
   BundleSimulationError,
-  publicActionsSharedSequencer,
+  defaultMaxFee,
   replacementMessage,
   type SignBundleParameters,
+  signBundle,
+  TipsTooHighError,
   type TransactionItem,
 } from '@op-shared-sequencer/sdk'
 import {
@@ -64,7 +66,10 @@ describe('signBundle', () => {
   after(() => Promise.all([a, b, sequencer].map((s) => s.close())))
 
   const chainA = defineChain({ id: 901, name: 'A', nativeCurrency: { name: 'Ether', symbol: 'ETH', decimals: 18 }, rpcUrls: { default: { http: [] } } })
-  const client = () => createClient({ transport: http(sequencer.http) }).extend(publicActionsSharedSequencer())
+  // This operator is too old for marks, which have their own tests.
+  const client = () => ({
+    signBundle: (parameters: SignBundleParameters) => signBundle(createClient({ transport: http(sequencer.http) }), { mark: false, ...parameters }),
+  })
   // The second one does not say which chain it is of: it is asked.
   const chains = () => [createClient({ chain: chainA, transport: http(a.http) }), createClient({ transport: http(b.http) })]
   const ran = (item: number, gasUsed: Hex, status = '0x1') => ({
@@ -155,7 +160,6 @@ describe('signBundle', () => {
     const fees = { maxFeePerGas: gwei, maxPriorityFeePerGas: 0n }
     const { bundle } = await client().signBundle({
       chains: [],
-      mark: false,
       items: [{ chainId: 901, account: alice, to, nonce: 1, gas: 21_000n, ...fees }, { chainId: 901, account: alice, to, gas: 21_000n, ...fees }],
     })
     assert.deepEqual(bundle.items.map((it) => transactionOf(it).nonce), [1, 2])
@@ -272,14 +276,34 @@ describe('signBundle', () => {
     assert.doesNotMatch(await thrown(fails('cannot be included: nonce too high')), /gas limit/)
   })
 
-  test('nonces are asked for again while nodes hear of a transaction at different times', async () => {
-    const late = { success: false, slot: '0x63', items: [], failure: { item: '0x0', chainId: '0x385', reason: 'cannot be included: nonce too low' } }
+  test('it waits for an operator that is behind, and never signs for a second nonce', async () => {
+    const fails = (reason: string) => ({ success: false, slot: '0x63', items: [], failure: { item: '0x0', chainId: '0x385', reason } })
+    const [behind, ahead] = [fails('cannot be included: nonce too high'), fails('cannot be included: nonce too low')]
     const good = { success: true, slot: '0x63', items: [ran(0, '0x5208')] }
-    simulated = [late, late, good, good]
-    await client().signBundle({ chains: chains(), items: [{ chainId: 901, account: alice, to }] })
-    assert.equal(a.calls.filter((c) => c.method === 'eth_getTransactionCount').length, 3)
-    simulated = [late]
-    await assert.rejects(client().signBundle({ chains: chains(), items: [{ chainId: 901, account: alice, to, nonce: 1 }] }), BundleSimulationError)
+    const sign = (more: object = {}) => client().signBundle({ chains: chains(), items: [{ chainId: 901, account: alice, to, ...more }] })
+    simulated = [behind, behind, good, good]
+    await sign()
+    assert.equal(a.calls.filter((c) => c.method === 'eth_getTransactionCount').length, 1)
+    simulated = [ahead, good, good] // it may have run what it was to simulate
+    await assert.rejects(sign(), /nonce too low/)
+    simulated = [behind]
+    await assert.rejects(sign({ nonce: 1 }), BundleSimulationError)
+  })
+
+  test('the tips that an operator suggests have a cap, unless the caller sets fees', async () => {
+    const sign = (suggested: bigint, fees: object = {}, options: object = {}) => {
+      tips = [{ chainId: '0x385', minimum: '0x0', suggested: numberToHex(suggested) }]
+      simulated = Array(2).fill({ success: true, slot: '0x63', items: [ran(0, '0x5208')] })
+      return client().signBundle({ chains: chains(), items: [{ chainId: 901, account: alice, to, gas: 100_000n, ...fees }], ...options })
+    }
+    const most = defaultMaxFee / 100_000n
+    await sign(most)
+    await assert.rejects(sign(most + 1n), TipsTooHighError)
+    await assert.rejects(sign(most, {}, { maxTips: defaultMaxFee - 1n }), TipsTooHighError)
+    await sign(most + 1n, {}, { maxTips: defaultMaxFee + 100_000n })
+    await sign(most + 1n, { maxFeePerGas: 2n * most })
+    const { bundle } = await sign(most, { gas: undefined }) // ample gas for a simulation is no reason to refuse
+    assert.deepEqual([simulations()[0].items[0].tx, bundle.items[0]!.transaction].map((tx) => parseTransaction(tx).maxPriorityFeePerGas), [most / 10n, most])
   })
 
   const signOnA = async (...items: object[]) => {

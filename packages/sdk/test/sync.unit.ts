@@ -2,6 +2,9 @@ import assert from 'node:assert/strict'
 import { after, before, beforeEach, describe, test } from 'node:test'
 import {
   BundleFormError,
+  cancelIntentNonce,
+  defaultMaxFee,
+  depositToRouter,
   FeeTooHighError,
   type Intent,
   intentBundleHash,
@@ -11,6 +14,7 @@ import {
   SyncCallError,
   signIntent,
   sponsorIntent,
+  syncIntentsAddress,
   syncRouterAbi,
   syncRouterAddress,
 } from '@op-shared-sequencer/sdk'
@@ -43,7 +47,7 @@ const tooDear = encodeErrorResult({ abi, errorName: 'TooDear', args: [9n] })
 
 describe('synchronous calls', () => {
   let server: Server
-  let chain: { deposit: bigint; nonces: (word: bigint) => bigint; failure?: { reason: string; chainId: Hex; returnData?: Hex } }
+  let chain: { fee?: bigint; deposit: bigint; nonces: (word: bigint) => bigint; failure?: { reason: string; chainId: Hex; returnData?: Hex } }
   const client = () => createClient({ transport: http(server.http, { retryCount: 0 }) }).extend(publicActionsSharedSequencer())
   const sent = () => server.calls.filter((c) => c.method === 'sharedseq_sendIntent').map((c) => c.params[0])
   const buy = { ...shop, functionName: 'buy', args: [8n], account: user } as const
@@ -58,13 +62,13 @@ describe('synchronous calls', () => {
       },
       sharedseq_simulateIntent([{ calls, chains = [] }, options]) {
         const results = calls.map(({ to, data }: { to: Hex; data: Hex }) => {
-          if (to !== syncRouterAddress) return word(7n)
+          if (to !== syncRouterAddress && to !== syncIntentsAddress) return word(7n)
           const read = decodeFunctionData({ abi: syncRouterAbi, data })
           return word(read.functionName === 'nonces' ? chain.nonces(read.args[1]) : chain.deposit)
         })
         const trace = options && [{ chainId: '0x386', type: 'CALL', gas: '0x1', gasUsed: '0x1' }]
         const always = { slot: '0x3e8', chains: [...new Set([...chains, '0x385', '0x386'])], trace }
-        return chain.failure ? { ...always, success: false, failure: chain.failure } : { ...always, success: true, results, gas: '0x30000', fee: '0x64' }
+        return chain.failure ? { ...always, success: false, failure: chain.failure } : { ...always, success: true, results, gas: '0x30000', fee: toHex(chain.fee ?? 100n) }
       },
     })
   })
@@ -74,12 +78,59 @@ describe('synchronous calls', () => {
   })
   after(() => server.close())
 
-  test('a sponsor signs only as a sponsor', async () => {
-    const { intent } = await client().writeSyncContract({ ...buy, sponsor })
-    assert.deepEqual(await sponsorIntent({ ...intent, payerSignature: undefined }, sponsor), intent)
+  test('a sponsor signs only as a sponsor, and names the most that it pays', async () => {
+    await assert.rejects(client().writeSyncContract({ ...buy, sponsor }), /give \{ maxFee \}/)
+    const maxFee = 100n
+    const { intent } = await client().writeSyncContract({ ...buy, sponsor, maxFee })
+    const asked = { ...intent, payerSignature: undefined }
+    assert.deepEqual(await sponsorIntent(asked, sponsor, { maxFee }), intent)
+    for (const fee of [101n, '101', '0x65']) await assert.rejects(sponsorIntent({ ...asked, fee: fee as bigint }, sponsor, { maxFee }), FeeTooHighError)
+    for (const fee of [undefined, [101], '1e30']) await assert.rejects(sponsorIntent({ ...asked, fee: fee as never }, sponsor, { maxFee }), /expected wei/)
+    for (const options of [undefined, {}, maxFee, { maxFee: Number.NaN }]) await assert.rejects(sponsorIntent(asked, sponsor, options as never), /maxFee/)
     for (const payer of [sponsor.address, user.address])
-      await assert.rejects(sponsorIntent({ ...intent, user: sponsor.address.toLowerCase() as Hex, payer }, sponsor), /as the user too/)
-    await assert.rejects(sponsorIntent({ ...intent, payer: user.address }, sponsor), /or its payer/)
+      await assert.rejects(sponsorIntent({ ...intent, user: sponsor.address.toLowerCase() as Hex, payer }, sponsor, { maxFee }), /as the user too/)
+    await assert.rejects(sponsorIntent({ ...intent, payer: user.address }, sponsor, { maxFee }), /expected the intent's payer/)
+    await assert.rejects(signIntent(asked, sponsor), /signs with sponsorIntent\(intent, sponsor, \{ maxFee \}\)/)
+  })
+
+  test("an operator's fee has a default cap, also by way of a simulation's request", async () => {
+    chain = { ...chain, deposit: 10n ** 18n, fee: defaultMaxFee }
+    await client().writeSyncContract(buy)
+    chain.fee = defaultMaxFee + 1n
+    await assert.rejects(client().writeSyncContract(buy), FeeTooHighError)
+    await assert.rejects(client().writeSyncContract((await client().simulateSyncContract(buy)).request), FeeTooHighError)
+    for (const own of [{ maxFee: chain.fee }, { fee: chain.fee }]) assert.equal((await client().writeSyncContract({ ...buy, ...own })).intent.fee, chain.fee)
+  })
+
+  test('no version means the second router, but in a signed intent the first', async () => {
+    const { intent } = await client().writeSyncContract(buy)
+    await client().readSyncContract({ ...shop, functionName: 'price' })
+    await client().simulateIntent({ user: user.address, calls: intent.calls })
+    assert.deepEqual(new Set(server.calls.map((c) => c.params[0].version)), new Set(['0x2']))
+    assert.equal(proxyOf(901, user.address), proxyOf(901, user.address, { version: 2 }))
+    const draft = { ...intent, version: undefined, signature: undefined }
+    assert.deepEqual(await signIntent(draft, user), intent)
+    assert.throws(() => intentTypedData(draft), /has no version/)
+
+    const stored = { ...(await client().getBundle(vector)).intent!, version: undefined }
+    assert.equal(hashTypedData(intentTypedData(stored)), vector.digest)
+    assert.equal((await sponsorIntent({ ...stored, payerSignature: undefined }, sponsor, { maxFee: stored.fee })).payerSignature, stored.payerSignature)
+
+    const recipients: string[] = []
+    let code = '0x00'
+    const request = async ({ method, params }: { method: string; params: any }) => {
+      if (method === 'eth_sendTransaction') recipients.push(params[0].to)
+      return method === 'eth_getCode' ? code : '0x385'
+    }
+    const wallet = createWalletClient({ account: user.address, transport: custom({ request }) })
+    await depositToRouter(wallet, { value: 1n })
+    for (const cancelled of [{ nonce: 1n }, { nonce: 1n, version: 1 } as const, stored]) await cancelIntentNonce(wallet, cancelled)
+    assert.deepEqual(recipients, [syncIntentsAddress, syncIntentsAddress, syncRouterAddress, syncRouterAddress])
+    code = '0x'
+    await assert.rejects(depositToRouter(wallet, { value: 1n, version: 1 }), /expected a rollup with the router of version 1/)
+
+    chain.failure = { chainId: '0x385', reason: 'NoAccount' }
+    await assert.rejects(client().writeSyncContract(buy), /first router gives version: 1/)
   })
 
   const unsigned = async (): Promise<Intent> => {
@@ -89,9 +140,9 @@ describe('synchronous calls', () => {
 
   test('addresses, digest, signatures, hash and JSON are those of Go', async () => {
     assert.equal(syncRouterAddress.toLowerCase(), vector.router)
-    assert.equal(proxyOf(902, user.address).toLowerCase(), vector.proxyOfUser)
+    assert.equal(proxyOf(902, user.address, { version: 1 }).toLowerCase(), vector.proxyOfUser)
     assert.equal(hashTypedData(intentTypedData(await unsigned())), vector.digest)
-    const intent = await signIntent(await signIntent(await unsigned(), sponsor), user)
+    const intent = await signIntent(await sponsorIntent(await unsigned(), sponsor, { maxFee: defaultMaxFee }), user)
     assert.equal(intentBundleHash(intent), vector.bundleHash)
     await client().sendIntent(intent)
     assert.deepEqual(sent(), [vector.intent])
@@ -101,8 +152,9 @@ describe('synchronous calls', () => {
     const low = `${vector.intent.signature.slice(0, -2)}0${Number.parseInt(vector.intent.signature.slice(-2), 16) - 27}` as Hex
     const wallet = createWalletClient({ account: user.address, transport: custom({ request: async () => low }) })
     assert.equal((await signIntent(await unsigned(), wallet)).signature, vector.intent.signature)
-    assert.equal((await signIntent(await unsigned(), { address: sponsor.address, signTypedData: async () => low })).payerSignature, low)
-    assert.equal((await client().writeSyncContract({ ...buy, account: wallet })).expirySlot, 1120n)
+    const contract = { address: sponsor.address, signTypedData: async () => low }
+    assert.equal((await sponsorIntent(await unsigned(), contract, { maxFee: defaultMaxFee })).payerSignature, low)
+    assert.equal((await client().writeSyncContract({ ...buy, account: wallet, homeChainId: 901 })).expirySlot, 1120n)
   })
 
   test('who cannot sign is told so', async () => {
@@ -115,7 +167,7 @@ describe('synchronous calls', () => {
 
   test('what was simulated is what is signed', async () => {
     assert.equal(await client().readSyncContract({ ...shop, functionName: 'price' }), 7n)
-    const { result, request, trace } = await client().simulateSyncContract({ ...buy, homeChainId: 902, sponsor, trace: true })
+    const { result, request, trace } = await client().simulateSyncContract({ ...buy, homeChainId: 902, sponsor, maxFee: 100n, trace: true })
     assert.deepEqual([result, request.fee, trace?.[0]?.chainId], [7n, 100n, 902])
     const { intent } = await client().writeSyncContract({ ...request, fee: 99n })
     assert.deepEqual([intent.chains, intent.gas, intent.fee, intent.deadline, intent.payer], [[902, 901], 0x30000n, 99n, 1030n, sponsor.address])
@@ -129,7 +181,7 @@ describe('synchronous calls', () => {
 
   test('nothing is sent with too high a fee, too low a deposit or a misspelt option', async () => {
     await assert.rejects(client().writeSyncContract({ ...buy, maxFee: 99n }), FeeTooHighError)
-    await assert.rejects(client().writeSyncContract({ ...buy, value: 1n }), (e: SyncCallError) => {
+    await assert.rejects(client().writeSyncContract({ ...buy, version: 1, value: 1n }), (e: SyncCallError) => {
       assert.deepEqual([e.data?.errorName, e.data?.args], ['InsufficientDeposit', [user.address, 100n, 101n]])
       return true
     })
@@ -148,9 +200,9 @@ describe('synchronous calls', () => {
       await assert.rejects(client().readSyncContract({ ...shop, functionName: 'price', [name]: 1n }), refusal)
       await assert.rejects(list({ [name]: 1n }), refusal)
     }
-    for (const wrong of [{ gas: 1n }, { functionName: 'price' }, { abi, functionName: 'price', data: '0x01' }, { bounds: [{ min: 1n }] }])
+    for (const wrong of [{ gas: 1n }, { functionName: 'price' }, { abi, functionName: 'price', data: '0x01' }])
       await assert.rejects(list(wrong), BundleFormError)
-    for (const wrong of [{ version: 3 }, { version: '2' }, { chain: { id: 902 } }, { version: 2, bounds: [{ minimum: 1n }] }, { version: 2, bounds: [{}] }])
+    for (const wrong of [{ version: 1, bounds: [{ min: 1n }] }, { version: 3 }, { version: '2' }, { chain: { id: 902 } }, { version: 2, bounds: [{ minimum: 1n }] }, { version: 2, bounds: [{}] }])
       await assert.rejects(client().writeSyncContract({ ...buy, ...wrong } as never), BundleFormError)
     for (const wrong of [{ throwonfailure: true }, { until: 'finalized' }])
       await assert.rejects(client().waitForBundle({ bundleHash: vector.bundleHash, ...wrong } as never), BundleFormError)

@@ -1,5 +1,5 @@
 // What a vault's remote calls use and cost. docs/sync-rules.md quotes the regions of this file.
-import { getBudget, simulateBudget } from '@op-shared-sequencer/sdk'
+import { enableIntents, getBudget, simulateBudget } from '@op-shared-sequencer/sdk'
 import { startDev } from '@op-shared-sequencer/sdk/dev'
 import { type Address, encodeFunctionData, erc20Abi, getContract, type Hash, maxUint256, parseAbi } from 'viem'
 import { afterAll, expect, test } from 'vitest'
@@ -62,7 +62,8 @@ test('simulations of bundles and intents have budgets', async () => {
   const { bundle } = await dev.sequencer.signBundle({ chains: [gateway], items: [item] })
   expect((await dev.sequencer.simulateBundle(bundle)).budgets).toMatchObject([{ item: 0, calls: { used: 3, limit: 16 } }])
 
-  const mint = { address: token.address, abi: token.abi, functionName: 'mint', args: [account.address, 1n], homeChainId: 901, chainId: 902, account } as const
+  await enableIntents(a.walletClient, { account: dev.accounts[2] })
+  const mint = { address: token.address, abi: token.abi, functionName: 'mint', args: [account.address, 1n], homeChainId: 901, chainId: 902, account: dev.accounts[2] } as const
   const { budget } = await dev.sequencer.simulateSyncContract(mint)
   expect(budget).toMatchObject({ calls: { used: 1 }, gas: [{ chainId: 901, limit: 4_500_000n }, { chainId: 902 }] })
   await expect(dev.sequencer.simulateSyncContract({ ...mint, gas: 50_000n })).rejects.toMatchObject({ budget: { exceeded: 'gas' } })

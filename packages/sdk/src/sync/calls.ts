@@ -16,25 +16,27 @@ import {
 } from 'viem'
 import { syncRouterAbi } from '../abis.js'
 import type { SendBundleReturnType } from '../actions.js'
+import { defaultMaxFee, weiOf } from '../caps.js'
 import { BundleFormError } from '../errors.js'
+import { checkClock, trustsClock } from '../expiry.js'
 import { checkCallOptions } from '../input.js'
-import type { Intent, IntentCall, SimulateOptions } from '../types.js'
+import type { BundleFailure, Intent, IntentCall, SimulateOptions } from '../types.js'
 import { readDeposit, takeNonce } from './account.js'
 import { FeeTooHighError, SyncCallError } from './errors.js'
 import { boundGuards, operationGuards, type ResultBound } from './guards.js'
-import { type AnySigner, addressOf, chainOf, type IntentAccount, type IntentSigner, signIntent } from './intent.js'
-import { type RouterOption, routerOf } from './router.js'
+import { type AnySigner, addressOf, chainOf, type IntentAccount, type IntentSigner, signIntent, sponsorIntent, sponsorsLimit } from './intent.js'
+import { type RouterOption, versionOf } from './router.js'
 import { type IntentSimulation, sendIntent, simulateIntent } from './send.js'
 
 /** Options of an intent. What is left out comes from a simulation. */
 export type IntentOptions<account = IntentSigner> = RouterOption & {
-  /** The user. With `version: 2` its own account makes the calls on the home chain. Its proxy makes all others. */
+  /** The user. Its own account makes the calls on the home chain, and its proxy all others. With `version: 1` the proxy makes all. */
   account: account
-  /** Pays the fee from its own deposit, and signs too. */
+  /** Pays the fee from its own deposit, and signs too, for which it needs `maxFee`. */
   sponsor?: account | undefined
   /**
    * The user's chain, which has the deposits and is part of the user's identity.
-   * @default That of the first call; with `version: 2`, the one that the account is connected to, if any.
+   * @default The one that the account is connected to. Without one, or with `version: 1`, that of the first call.
    */
   homeChainId?: number | undefined
   /** Chains to include even if the simulation does not reach them. */
@@ -43,7 +45,7 @@ export type IntentOptions<account = IntentSigner> = RouterOption & {
   gas?: bigint | undefined
   /** In wei. All of it is paid if the intent is executed, and nothing if not. */
   fee?: bigint | undefined
-  /** A higher fee throws `FeeTooHighError` before anything is signed. */
+  /** A higher fee throws `FeeTooHighError` before anything is signed. @default `fee`, or else 0.005 ether. A sponsor that signs has none. */
   maxFee?: bigint | undefined
   /** @default A random unused one. One program never draws a pending one again; two seldom do, and one intent then fails. */
   nonce?: bigint | undefined
@@ -92,26 +94,33 @@ export function encode(call: LooseCall, i = 0): IntentCall {
 }
 
 async function simulate(client: Client, parameters: Loose) {
-  const { version, account, calls, chains = [], gas, errors = [], trace } = parameters
+  const { account, calls, chains = [], gas, errors = [], trace } = parameters
   checkCallOptions('The intent', parameters, [...intentOptions, 'calls'])
-  routerOf(parameters)
+  const version = versionOf(parameters)
   if (!account) throw new BundleFormError('The intent has no account: expected its user.')
   if (!calls[0]) throw new BundleFormError('The intent has no calls: expected at least one.')
   const home = parameters.homeChainId ?? (version === 2 ? await chainOf(account) : undefined) ?? calls[0].chainId
   const own = calls.map(encode)
-  const { guards, warnings } = operationGuards(own, parameters)
-  guards.push(...calls.flatMap(({ bounds = [] }, i) => boundGuards(bounds, i, home, parameters)))
-  const draft = { ...(version === 2 && { version }), user: addressOf(account), calls: [...own, ...guards], chains: [...new Set([home, ...chains])] }
+  const { guards, warnings } = operationGuards(own, version)
+  guards.push(...calls.flatMap(({ bounds = [] }, i) => boundGuards(bounds, i, home, version)))
+  const draft = { version, user: addressOf(account), calls: [...own, ...guards], chains: [...new Set([home, ...chains])] }
   const simulation = await simulateIntent(client, { ...draft, gas }, { trace })
   if (warnings.length > 0) simulation.warnings = [...warnings, ...(simulation.warnings ?? [])]
   if (simulation.success) return { draft, simulation }
+  const lacksAccount = simulation.failure.reason.startsWith('NoAccount')
   throw new SyncCallError(simulation.failure, {
     abi: [...calls.flatMap((call) => call.abi ?? []), ...errors],
     functionName: calls.map((call) => call.functionName ?? 'call').join(', '),
     trace: simulation.trace,
     budget: simulation.budget,
-    hints: simulation.failure.reason.startsWith('NoAccount') ? [`Call enableIntents on chain ${home}, ${otherHome}.`] : simulation.warnings,
+    hints: [...(lacksAccount ? [`Call enableIntents on chain ${home}, ${otherHome}.`] : (simulation.warnings ?? [])), ...routerHints(parameters, simulation.failure)],
   })
+}
+
+/** For the failures by which an app of the first router notices that it has left out its version. */
+export function routerHints({ version }: RouterOption, { reason }: BundleFailure): string[] {
+  if (version !== undefined || !/NoAccount|NotInExecution|no router|protocol version/.test(reason)) return []
+  return ['An app of the first router gives version: 1 (changelog of v0.2.0, step 1 for apps).']
 }
 
 const otherHome = 'or set homeChainId if the user is of another chain'
@@ -130,7 +139,7 @@ export async function simulateSyncCalls<const calls extends readonly unknown[]>(
 /**
  * Completes calls to an intent, for `signIntent`, `sponsorIntent` and `sendIntent`: use it if the user and a sponsor sign in different places.
  *
- * Errors: `SyncCallError`, also for a deposit that is too low; `FeeTooHighError`.
+ * Errors: `SyncCallError`, also for a deposit that is too low; `FeeTooHighError`; `BundleFormError` if the operator's clock is ahead.
  */
 export async function prepareIntent<const calls extends readonly unknown[]>(
   client: Client,
@@ -139,17 +148,23 @@ export async function prepareIntent<const calls extends readonly unknown[]>(
   return (await prepare(client, parameters as Loose)).intent
 }
 
+export const maxFeeOf = ({ maxFee, fee }: Pick<IntentOptions, 'maxFee' | 'fee'>): bigint => weiOf('maxFee', maxFee ?? fee ?? defaultMaxFee)
+
 async function prepare(client: Client, parameters: Loose): Promise<Pick<WriteSyncReturnType, 'intent' | 'warnings'>> {
-  const { account, sponsor, maxFee } = parameters
+  const { account, sponsor } = parameters
+  const maxFee = maxFeeOf(parameters)
   const asksUser = [account, sponsor].some((signer) => signer instanceof Object && (!('address' in signer) || 'sendUncheckedTransaction' in signer))
   const { validFor = asksUser ? 120 : 30 } = parameters
   if (!Number.isInteger(validFor) || validFor < 1 || validFor > 600)
     throw new BundleFormError(`validFor is ${validFor}: expected 1 to 600 seconds.`)
   const { draft, simulation } = await simulate(client, parameters)
   const { gas = simulation.gas, fee = simulation.fee } = parameters
-  if (maxFee !== undefined && fee > maxFee) throw new FeeTooHighError(fee, maxFee)
+  if (fee > maxFee) throw new FeeTooHighError(fee, maxFee)
+  checkClock(simulation.slot, trustsClock(client), 'or ask another operator')
   const deadline = simulation.slot + BigInt(validFor)
-  const intent = { ...draft, chains: simulation.chains, gas, fee, payer: addressOf(sponsor ?? account), deadline }
+  // The home chain is part of the user's identity, so the operator must not choose it.
+  const chains = [...new Set([...draft.chains, ...simulation.chains])]
+  const intent = { ...draft, chains, gas, fee, payer: addressOf(sponsor ?? account), deadline }
   await checkDeposit(client, intent)
   const nonce = parameters.nonce ?? (await takeNonce(client, intent, simulation.slot))
   return { intent: { ...intent, nonce }, ...(simulation.warnings && { warnings: simulation.warnings }) }
@@ -159,12 +174,12 @@ async function prepare(client: Client, parameters: Loose): Promise<Pick<WriteSyn
 async function checkDeposit(client: Client, intent: Omit<Intent, 'nonce'>): Promise<void> {
   const { version, user, payer, chains, calls, fee } = intent
   const chainId = chains[0]!
-  const needed = version !== 2 && isAddressEqual(user, payer) ? calls.reduce((sum, call) => sum + call.value, fee) : fee
+  const needed = version === 1 && isAddressEqual(user, payer) ? calls.reduce((sum, call) => sum + call.value, fee) : fee
   const deposit = await readDeposit(client, intent)
   if (deposit >= needed) return
   throw new SyncCallError({
     chainId,
-    reason: `${payer} has ${deposit} wei deposited at the router, and needs ${needed}: add to it with depositToRouter${version === 2 ? ' and version: 2' : ''}, ${otherHome}`,
+    reason: `${payer} has ${deposit} wei deposited at the router, and needs ${needed}: add to it with depositToRouter${version === 1 ? ' and version: 1' : ''}, ${otherHome}`,
     returnData: encodeErrorResult({ abi: syncRouterAbi, errorName: 'InsufficientDeposit', args: [payer, deposit, needed] }),
   })
 }
@@ -178,8 +193,11 @@ export async function writeSyncCalls<const calls extends readonly unknown[]>(
   client: Client,
   parameters: SyncCallsParameters<calls, AnySigner>,
 ): Promise<WriteSyncReturnType> {
+  const { account, sponsor } = parameters
+  const isSponsored = account && sponsor && !isAddressEqual(addressOf(sponsor), addressOf(account))
+  const sponsoring = isSponsored && { sponsor, maxFee: sponsorsLimit(parameters.maxFee) }
   const prepared = await prepare(client, parameters as Loose)
-  let intent = await signIntent(prepared.intent, parameters.account)
-  if (parameters.sponsor && !isAddressEqual(intent.payer, intent.user)) intent = await signIntent(intent, parameters.sponsor)
+  let intent = await signIntent(prepared.intent, account)
+  if (sponsoring) intent = await sponsorIntent(intent, sponsoring.sponsor, sponsoring)
   return { ...(await sendIntent(client, intent)), ...prepared, intent }
 }

@@ -19,6 +19,8 @@ import {
   type IntentOptions,
   intentOptions,
   type LooseCall,
+  maxFeeOf,
+  routerHints,
   type SyncEstimate,
   simulateSyncCalls,
   type WriteSyncReturnType,
@@ -27,6 +29,7 @@ import {
 import { SyncCallError } from './errors.js'
 import type { ResultBound } from './guards.js'
 import { type AnySigner, addressOf, chainOf, type IntentAccount, type IntentSigner } from './intent.js'
+import { versionOf } from './router.js'
 import { call } from './send.js'
 
 export type Reads = 'pure' | 'view'
@@ -54,7 +57,7 @@ export type WriteSyncContractParameters<
   /** Wei for a payable function, from the user's balance, or at the first router its deposit. */
   value?: bigint | undefined
   dataSuffix?: Hex | undefined
-  /** The intent fails unless the result is within these. They need `version: 2`. */
+  /** The intent fails unless the result is within these. The first router has none. */
   bounds?: readonly ResultBound[] | undefined
 } & IntentOptions<account>
 
@@ -65,7 +68,7 @@ export type SimulateSyncContractReturnType<
   account = IntentSigner,
 > = SyncEstimate & {
   result: ContractFunctionReturnType<abi, Writes, name, args>
-  /** For `writeSyncContract`, which then signs these chains, this gas and this fee. */
+  /** For `writeSyncContract`, which then signs these chains, this gas, and this fee if it is within `maxFee`. */
   request: WriteSyncContractParameters<abi, name, args, account>
 }
 
@@ -80,14 +83,15 @@ export async function readSyncContract<
   const args extends ContractFunctionArgs<abi, Reads, name>,
 >(client: Client, parameters: ReadSyncContractParameters<abi, name, args>): Promise<ContractFunctionReturnType<abi, Reads, name, args>> {
   const loose = parameters as unknown as Loose
-  const { version, chainId, abi, functionName, args, account, errors = [] } = loose
+  const { chainId, abi, functionName, args, account, errors = [] } = loose
+  const version = versionOf(loose)
   const list = asList(loose)
   const home = account && (loose.homeChainId ?? (version === 2 ? await chainOf(account) : undefined))
   // Only a simulation has these.
   if ((home ?? chainId) !== chainId || loose.value || loose.gas || loose.bounds || loose.trace)
     return (await simulateSyncCalls(client, { ...list, account: account ?? zeroAddress })).results[0] as never
   const outcome = await call(client, { ...encode(list.calls[0] as LooseCall), version, from: account && addressOf(account) })
-  if (typeof outcome !== 'string') throw new SyncCallError(outcome, { abi: [...abi, ...errors], functionName })
+  if (typeof outcome !== 'string') throw new SyncCallError(outcome, { abi: [...abi, ...errors], functionName, hints: routerHints(loose, outcome) })
   return decodeFunctionResult({ abi, functionName, args, data: outcome }) as never
 }
 
@@ -104,7 +108,9 @@ export async function simulateSyncContract<
   const loose = parameters as unknown as Loose
   const { results, ...estimate } = await simulateSyncCalls(client, asList(loose))
   const { trace: _, ...given } = loose
-  const request = { ...given, chains: estimate.chains, gas: given.gas ?? estimate.gas, fee: given.fee ?? estimate.fee }
+  // In the request it would pass for the caller's own choice.
+  const affordable = estimate.fee <= maxFeeOf(given) ? estimate.fee : undefined
+  const request = { ...given, chains: estimate.chains, gas: given.gas ?? estimate.gas, fee: given.fee ?? affordable }
   return { ...estimate, result: results[0], request } as never
 }
 

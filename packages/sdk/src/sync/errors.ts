@@ -54,6 +54,6 @@ export class FeeTooHighError extends BaseError {
     readonly fee: bigint,
     readonly maxFee: bigint,
   ) {
-    super(`The intent's fee is ${fee} wei: expected at most maxFee, ${maxFee} wei.`)
+    super(`The intent's fee is ${fee} wei: expected at most maxFee, ${maxFee} wei. Raise maxFee to pay that (changelog of v0.2.0, step 3 for apps).`)
   }
 }

@@ -2,10 +2,11 @@ import { type Address, encodeFunctionData, type Hash, parseAbi } from 'viem'
 import { getChainId, simulateContract, writeContract } from 'viem/actions'
 import { syncRouterV2Abi as abi } from '../abis.js'
 import { type ChainOrId, chainIdOf } from '../bundle.js'
+import type { MaxTipsOption } from '../caps.js'
 import { BundleFormError } from '../errors.js'
 import { checkCallOptions } from '../input.js'
 import { syncRouterV2Address as router } from './router.js'
-import type { RollupWallet } from './transactions.js'
+import { type RollupWallet, senderOf } from './transactions.js'
 
 const multicall = '0xcA11bde05977b3631167028862bE2a173976CA11'
 const multicallAbi = /* @__PURE__ */ parseAbi(['function aggregate3Value((address, bool, uint256, bytes)[]) payable'])
@@ -14,8 +15,8 @@ const multicallAbi = /* @__PURE__ */ parseAbi(['function aggregate3Value((addres
  * Moves ether from the wallet's proxy on another chain to the wallet, or to `to`, in one transaction. The wallet must use a gateway.
  * If the proxy spends the ether first, the transaction succeeds and moves nothing.
  */
-export async function bringEtherHome(wallet: RollupWallet, parameters: { chainId: ChainOrId; value: bigint; to?: Address | undefined }): Promise<Hash> {
-  checkCallOptions('The request', parameters, ['chainId', 'value', 'to'])
+export async function bringEtherHome(wallet: RollupWallet, parameters: { chainId: ChainOrId; value: bigint; to?: Address | undefined } & MaxTipsOption): Promise<Hash> {
+  checkCallOptions('The request', parameters, ['chainId', 'value', 'to', 'maxTips'])
   const { value, to = wallet.account.address } = parameters
   const there = BigInt(chainIdOf(parameters.chainId))
   const home = BigInt(await getChainId(wallet))
@@ -26,5 +27,5 @@ export async function bringEtherHome(wallet: RollupWallet, parameters: { chainId
   const call = { address: router, abi, functionName: 'tryCall', args: [there, router, 0, act] } as const
   const { result } = await simulateContract(wallet, call)
   if (!result[0]) throw new BundleFormError(`The wallet's proxy on chain ${there} cannot send ${value} wei: expected that balance there, and Multicall3.`)
-  return writeContract(wallet, { ...call, chain: wallet.chain ?? null })
+  return writeContract(wallet, { ...call, ...senderOf(wallet, parameters) })
 }

@@ -5,7 +5,7 @@ import { BundleFormError } from '../errors.js'
 import { onlyKnown } from '../input.js'
 import { operationsIn } from '../logs.js'
 import type { IntentCall } from '../types.js'
-import { type RouterOption, syncIntentsAddress as to } from './router.js'
+import { syncIntentsAddress as to } from './router.js'
 
 /** Limits for a word of a call's result, as an unsigned number. They are inclusive, and count as one of an intent's 16 calls. */
 export type ResultBound = {
@@ -23,9 +23,9 @@ export function operationMark({ nonce }: { nonce: bigint }) {
 const tagOf = (nonce: bigint) => numberToHex(nonce, { size: 32 })
 
 /** The calls that check the result of the intent's call `index`. */
-export function boundGuards(bounds: readonly ResultBound[], index: number, home: number, { version }: RouterOption): IntentCall[] {
+export function boundGuards(bounds: readonly ResultBound[], index: number, home: number, version: 1 | 2): IntentCall[] {
   return bounds.map((bound) => {
-    if (version !== 2) throw new BundleFormError(`Call ${index} has bounds, which the first router cannot check: set version: 2.`)
+    if (version !== 2) throw new BundleFormError(`Call ${index} has bounds, which the first router cannot check: expected no version: 1.`)
     onlyKnown(`A bound of call ${index}`, bound, ['word', 'min', 'max'])
     if ((bound.min ?? bound.max) === undefined) throw new BundleFormError(`A bound of call ${index} limits nothing: expected min or max.`)
     const { word = 0, min = 0n, max = maxUint256 } = bound
@@ -34,7 +34,7 @@ export function boundGuards(bounds: readonly ResultBound[], index: number, home:
 }
 
 /** The calls that require the marks of user operations, and a warning for each operation that has none. */
-export function operationGuards(calls: readonly IntentCall[], { version }: RouterOption): { guards: IntentCall[]; warnings: string[] } {
+export function operationGuards(calls: readonly IntentCall[], version: 1 | 2): { guards: IntentCall[]; warnings: string[] } {
   const operations = calls.flatMap(({ chainId, data }) => operationsIn(data).map((operation) => ({ ...operation, chainId })))
   const guards: IntentCall[] = []
   const warnings: string[] = []

@@ -13,10 +13,12 @@ import {
   toRlp,
   zeroHash,
 } from 'viem'
+import { weiOf } from '../caps.js'
 import { hashBundle, integer } from '../encoding.js'
 import { BundleFormError } from '../errors.js'
 import type { Intent } from '../types.js'
-import { routerOf } from './router.js'
+import { FeeTooHighError } from './errors.js'
+import { isSigned, routerOf, versionOf } from './router.js'
 
 const types = {
   Intent: [
@@ -37,9 +39,13 @@ const types = {
   ],
 } as const
 
-/** What the user and a sponsor sign by EIP-712, for viem's `signTypedData` and `hashTypedData`. */
-export function intentTypedData({ user, chains, calls, gas, fee, payer, nonce, deadline, version }: Intent) {
-  const { name, verifier } = routerOf({ version })
+/** What the user and a sponsor sign by EIP-712, for viem's `signTypedData` and `hashTypedData`. An unsigned intent needs its `version`. */
+export function intentTypedData(intent: Intent) {
+  const { user, chains, calls, gas, fee, payer, nonce, deadline } = intent
+  // Adding the signature would turn it from the second router's into the first's.
+  if (intent.version === undefined && !isSigned(intent))
+    throw new BundleFormError('The intent has no version: set it to 2, or to 1 for the first router (changelog of v0.2.0, step 1 for apps).')
+  const { name, verifier } = routerOf(intent)
   const [home] = chains
   if (home === undefined) throw new BundleFormError('The intent has no chains: expected at least the home chain.')
   return {
@@ -88,31 +94,57 @@ export async function chainOf(account: IntentAccount): Promise<number | undefine
   return chain?.id ?? getChainId?.() ?? provider?.getNetwork?.().then(({ chainId }) => Number(chainId))
 }
 
-/** Adds the signature of the user or of the sponsor, whichever the signer is. For an intent that somebody else has made, use `sponsorIntent`. */
-export async function signIntent(intent: Intent, signer: AnySigner): Promise<Intent> {
-  if (typeof signer?.signTypedData !== 'function')
+/** Adds the user's signature, which lets the calls spend all that the user owns. A payer signs with `sponsorIntent`. */
+export async function signIntent(intent: Intent, user: AnySigner): Promise<Intent> {
+  const address = addressOf(user)
+  if (!isAddressEqual(address, intent.user))
+    throw new BundleFormError(
+      `The signer is ${address}: expected the intent's user ${intent.user}. ` +
+        'Its payer signs with sponsorIntent(intent, sponsor, { maxFee }) (changelog of v0.2.0, step 2 for apps).',
+    )
+  const named = { ...intent, version: versionOf(intent) }
+  return { ...named, signature: await signatureOf(named, user) }
+}
+
+export type SponsorIntentOptions = {
+  /** The most wei that this signature may cost the sponsor. */
+  maxFee: bigint
+}
+
+/**
+ * Adds the payer's signature, which risks at most `maxFee`.
+ *
+ * Errors: `FeeTooHighError`; `BundleFormError` if the sponsor is also the user, as that signature would run the calls from its account.
+ */
+export async function sponsorIntent(intent: Intent, sponsor: AnySigner, options: SponsorIntentOptions): Promise<Intent> {
+  const maxFee = sponsorsLimit(options?.maxFee)
+  const address = addressOf(sponsor)
+  if (isAddressEqual(address, intent.user))
+    throw new BundleFormError(`The intent names its sponsor ${intent.user} as the user too, so its calls could spend all that the sponsor owns: refuse it.`)
+  if (!isAddressEqual(address, intent.payer)) throw new BundleFormError(`The sponsor is ${address}: expected the intent's payer ${intent.payer}.`)
+  // The intent is a stranger's, whatever its type says.
+  const named = { ...intent, version: versionOf(intent), fee: weiOf("The intent's fee", intent.fee) }
+  if (named.fee > maxFee) throw new FeeTooHighError(named.fee, maxFee)
+  return { ...named, payerSignature: await signatureOf(named, sponsor) }
+}
+
+/** A sponsor has no default. Error: `BundleFormError`. */
+export function sponsorsLimit(maxFee: bigint | undefined): bigint {
+  if (maxFee === undefined)
+    throw new BundleFormError('A sponsor names the most wei that it pays: give { maxFee } (changelog of v0.2.0, step 2 for apps).')
+  return weiOf('maxFee', maxFee)
+}
+
+async function signatureOf(intent: Intent, signer: AnySigner): Promise<Hex> {
+  if (typeof signer.signTypedData !== 'function')
     throw new BundleFormError('The account cannot sign: expected a local account, a smart account, or a wallet client with an account.')
   const address = addressOf(signer)
-  const isUser = isAddressEqual(address, intent.user)
-  if (!isUser && !isAddressEqual(address, intent.payer))
-    throw new BundleFormError(`The signer is ${address}: expected the intent's user ${intent.user} or its payer ${intent.payer}.`)
   const typedData = intentTypedData(intent)
   const apart = [typedData.domain, types, typedData.message] as [never, never, never]
   const signed = (await (isEthers(signer) ? signer.signTypedData(...apart) : signer.signTypedData(typedData))) as Hex
   if (isErc6492Signature(signed))
     throw new BundleFormError(`The smart account ${address} is not deployed: deploy it on chain ${intent.chains[0]} first.`)
-  const signature = await canonical(signed, hashTypedData(typedData), address)
-  return isUser ? { ...intent, signature } : { ...intent, payerSignature: signature }
-}
-
-/**
- * Adds a sponsor's signature, which risks the intent's `fee` and nothing else. Error: `BundleFormError` if the sponsor is also
- * its user: that signature would run the calls from the sponsor's account.
- */
-export async function sponsorIntent(intent: Intent, sponsor: AnySigner): Promise<Intent> {
-  if (isAddressEqual(addressOf(sponsor), intent.user))
-    throw new BundleFormError(`The intent names its sponsor ${intent.user} as the user too, so its calls could spend all that the sponsor owns: refuse it.`)
-  return signIntent(intent, sponsor)
+  return canonical(signed, hashTypedData(typedData), address)
 }
 
 /** Some wallets end a key's signature with 0 or 1, which the router refuses. A contract's signature stays as it is. */

@@ -32,11 +32,16 @@ const routers = {
   },
 } as const
 
-/** Error: `BundleFormError`. */
-export function routerOf({ version = 1 }: RouterOption) {
+/** The router of a call or of an intent. In a signed intent, as on the wire, no version means the first. Error: `BundleFormError`. */
+export function versionOf(given: Pick<Intent, 'version' | 'signature' | 'payerSignature'>): 1 | 2 {
+  const { version = isSigned(given) ? 1 : 2 } = given
   if (version !== 1 && version !== 2) throw new BundleFormError(`version is ${version}: expected the number 2, or 1 for the first router.`)
-  return routers[version]
+  return version
 }
+
+export const isSigned = ({ signature, payerSignature }: Pick<Intent, 'signature' | 'payerSignature'>): boolean => (signature ?? payerSignature) !== undefined
+
+export const routerOf = (given: RouterOption) => routers[versionOf(given)]
 
 /** The address that stands for an account of a chain. It is the same on all chains, and known before it is deployed. */
 export function proxyOf(chain: ChainOrId, account: Address, options: RouterOption = {}): Address {

@@ -4,6 +4,7 @@ import type { SendBundleReturnType } from '../actions.js'
 import { checkCallOptions } from '../input.js'
 import { fromRpcBudget, fromRpcFailure, fromRpcFrame, quantity, request, toRpcIntent } from '../rpc.js'
 import type { Budget, BundleFailure, CallFrame, Intent, SimulateOptions } from '../types.js'
+import { versionOf } from './router.js'
 
 /** What an intent would do, and what it needs. */
 export type IntentSimulation = {
@@ -39,7 +40,7 @@ export async function simulateIntent(
   options: SimulateOptions = {},
 ): Promise<IntentSimulation> {
   checkCallOptions('simulateIntent', options, ['trace'])
-  const wire = toRpcIntent(intent)
+  const wire = toRpcIntent({ ...intent, version: versionOf(intent) })
   const s = await request(client, 'sharedseq_simulateIntent', options.trace ? [wire, { trace: true }] : [wire])
   const always = {
     slot: BigInt(s.slot),
@@ -73,11 +74,11 @@ export async function sendIntent(client: Client, intent: Intent): Promise<SendBu
 /** `sharedseq_call`: what the call returns, or why it fails. */
 export async function call(
   client: Client,
-  { chainId, from, to, data, version }: { chainId: number; from: Address | undefined; to: Address; data: Hex } & Pick<Intent, 'version'>,
+  { chainId, from, to, data, version }: { chainId: number; from: Address | undefined; to: Address; data: Hex; version: 1 | 2 },
 ): Promise<Hex | BundleFailure> {
-  const optional = { ...(from && { from }), ...(version !== undefined && { version: quantity(version, 'version') }) }
+  const args = { chainId: quantity(chainId, 'chainId'), to, data, ...(from && { from }), version: quantity(version, 'version') }
   try {
-    return await request(client, 'sharedseq_call', [{ chainId: quantity(chainId, 'chainId'), to, data, ...optional }])
+    return await request(client, 'sharedseq_call', [args])
   } catch (error) {
     for (let e = error; e instanceof Object; e = (e as { cause?: unknown }).cause) {
       const { code, details, message, data: returnData } = e as { code?: unknown; details?: string; message: string; data?: Hex }

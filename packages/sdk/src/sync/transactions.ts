@@ -3,61 +3,85 @@ import { type Account, type Address, type Chain, type Client, concat, type Hash,
 import { getChainId, getCode, readContract, sendTransaction, signAuthorization, writeContract } from 'viem/actions'
 import { syncIntentsAbi, syncRouterAbi } from '../abis.js'
 import { type ChainOrId, chainIdOf } from '../bundle.js'
+import { checkTips, type MaxTipsOption, maxTipsOf } from '../caps.js'
 import { BundleFormError } from '../errors.js'
 import { checkCallOptions, onlyKnown } from '../input.js'
 import type { Intent } from '../types.js'
 import { intentTypedData } from './intent.js'
-import { type RouterOption, routerOf, syncAccountAddress, syncIntentsAddress } from './router.js'
+import { type RouterOption, routerOf, syncAccountAddress, syncIntentsAddress, versionOf } from './router.js'
 
 /** A wallet client of a rollup that has an account. */
 export type RollupWallet = Client<Transport, Chain | undefined, Account>
 
-/** The second router and SyncIntents have these functions as the first router does. */
-function at(contract: 'router' | 'verifier', client: Client, parameters: RouterOption, ...known: string[]) {
-  checkCallOptions('The request', parameters, ['version', ...known])
-  return { address: routerOf(parameters)[contract], abi: syncRouterAbi, chain: client.chain ?? null }
+/** The wallet's chain and account. A local account then refuses tips above `maxTips`, where another has its user look at them. */
+export function senderOf({ chain = null, account }: { chain: Chain | null | undefined; account: Account }, option: MaxTipsOption) {
+  const maxTips = maxTipsOf(option)
+  if (account.type !== 'local') return { chain, account }
+  const signTransaction: typeof account.signTransaction = async (transaction, options) => {
+    checkTips((transaction.gas ?? 0n) * (transaction.maxPriorityFeePerGas ?? transaction.gasPrice ?? 0n), maxTips)
+    return account.signTransaction(transaction, options)
+  }
+  return { chain, account: { ...account, signTransaction } as Account }
 }
 
-/** A transaction to an address without code succeeds, and its ether is lost. */
-async function requireCode(client: Client, address: Address): Promise<void> {
-  if (!(await getCode(client, { address }))) throw new BundleFormError(`The wallet's chain has no contract at ${address}: expected a rollup with the second router.`)
+/** The second router and SyncIntents have these functions as the first router does. */
+function at(contract: 'router' | 'verifier', parameters: RouterOption, ...known: string[]) {
+  checkCallOptions('The request', parameters, ['version', ...known])
+  return { address: routerOf(parameters)[contract], abi: syncRouterAbi }
+}
+
+type Writing = RouterOption & MaxTipsOption
+
+/** {@link at} for a transaction. */
+async function writeAt(contract: 'router' | 'verifier', wallet: RollupWallet, parameters: Writing, ...known: string[]) {
+  const target = at(contract, parameters, 'maxTips', ...known)
+  await requireCode(wallet, target.address, versionOf(parameters))
+  return { ...target, ...senderOf(wallet, parameters) }
+}
+
+/** A transaction to an address without code succeeds, does nothing, and loses its ether. */
+async function requireCode(client: Client, address: Address, version: 1 | 2): Promise<void> {
+  if (await getCode(client, { address })) return
+  throw new BundleFormError(`The wallet's chain has no contract at ${address}: expected a rollup with the router of version ${version}.`)
 }
 
 /** An account's deposit on the client's chain, in wei. */
 export async function getRouterDeposit(client: Client, parameters: { address: Address } & RouterOption): Promise<bigint> {
-  const { address, abi } = at('verifier', client, parameters, 'address')
+  const { address, abi } = at('verifier', parameters, 'address')
   return readContract(client, { address, abi, functionName: 'deposits', args: [parameters.address] })
 }
 
-type DepositParameters = { value: bigint; to?: Address | undefined } & RouterOption
+type DepositParameters = { value: bigint; to?: Address | undefined } & Writing
 
 /** Adds to the deposit from which intents pay fees, and at the first router send value. It is the wallet's own, or that of `to`. */
 export async function depositToRouter(wallet: RollupWallet, parameters: DepositParameters): Promise<Hash> {
   const { value, to } = parameters
-  const contract = at('verifier', wallet, parameters, 'value', 'to')
-  if (parameters.version === 2) await requireCode(wallet, contract.address)
+  const contract = await writeAt('verifier', wallet, parameters, 'value', 'to')
   return writeContract(wallet, { ...contract, functionName: 'deposit', args: [to ?? wallet.account.address], value })
 }
 
 /** Takes from the wallet's deposit, for itself or for `to`. */
 export async function withdrawFromRouter(wallet: RollupWallet, parameters: DepositParameters): Promise<Hash> {
   const { value, to } = parameters
-  return writeContract(wallet, { ...at('verifier', wallet, parameters, 'value', 'to'), functionName: 'withdraw', args: [to ?? wallet.account.address, value] })
+  const contract = await writeAt('verifier', wallet, parameters, 'value', 'to')
+  return writeContract(wallet, { ...contract, functionName: 'withdraw', args: [to ?? wallet.account.address, value] })
 }
 
 /** Deploys on the wallet's chain the proxy of another chain's account, at `proxyOf(chainId, address)`. */
-export async function makeProxy(wallet: RollupWallet, parameters: { chainId: ChainOrId; address: Address } & RouterOption): Promise<Hash> {
+export async function makeProxy(wallet: RollupWallet, parameters: { chainId: ChainOrId; address: Address } & Writing): Promise<Hash> {
   const args = [BigInt(chainIdOf(parameters.chainId)), parameters.address] as const
-  return writeContract(wallet, { ...at('router', wallet, parameters, 'chainId', 'address', 'errors'), functionName: 'makeProxy', args })
+  const router = await writeAt('router', wallet, parameters, 'chainId', 'address', 'errors')
+  return writeContract(wallet, { ...router, functionName: 'makeProxy', args })
 }
 
 /** Uses up a nonce on the home chain, so that not even a dishonest operator can execute an intent with it. It also takes the intent. */
-export async function cancelIntentNonce(wallet: RollupWallet, parameters: { nonce: bigint } & RouterOption): Promise<Hash> {
+export async function cancelIntentNonce(wallet: RollupWallet, parameters: { nonce: bigint } & Writing): Promise<Hash> {
   const known = 'calls' in parameters ? Object.keys(parameters) : ['nonce']
-  return writeContract(wallet, { ...at('verifier', wallet, parameters, ...known), functionName: 'cancel', args: [parameters.nonce] })
+  const contract = await writeAt('verifier', wallet, parameters, ...known)
+  return writeContract(wallet, { ...contract, functionName: 'cancel', args: [parameters.nonce] })
 }
 
-export type ActAsProxyParameters = RouterOption & {
+export type ActAsProxyParameters = Writing & {
   /** The home chain of the user whose proxy acts. */
   homeChainId: ChainOrId
   to: Address
@@ -69,20 +93,20 @@ export type ActAsProxyParameters = RouterOption & {
 /** Has the user's proxy on the wallet's chain make a call, without an intent: say, to hand over what it holds. */
 export async function actAsProxy(wallet: RollupWallet, parameters: ActAsProxyParameters): Promise<Hash> {
   const { homeChainId, to, value = 0n, data = '0x' } = parameters
-  const router = at('router', wallet, parameters, 'homeChainId', 'to', 'value', 'data')
+  const router = await writeAt('router', wallet, parameters, 'homeChainId', 'to', 'value', 'data')
   return writeContract(wallet, { ...router, functionName: 'act', args: [BigInt(chainIdOf(homeChainId)), to, value, data] })
 }
 
 const intents = { address: syncIntentsAddress, abi: syncIntentsAbi } as const
 
 /** Takes back the sponsor's signature of an intent of version 2. */
-export async function revokeSponsorship(wallet: RollupWallet, parameters: { intent: Intent }): Promise<Hash> {
-  checkCallOptions('The request', parameters, ['intent'])
+export async function revokeSponsorship(wallet: RollupWallet, parameters: { intent: Intent } & MaxTipsOption): Promise<Hash> {
+  checkCallOptions('The request', parameters, ['intent', 'maxTips'])
   const { intent } = parameters
   // Any other revocation would succeed, and stop nothing.
-  if (intent.version !== 2 || !isAddressEqual(wallet.account.address, intent.payer) || (await getChainId(wallet)) !== intent.chains[0])
+  if (versionOf(intent) !== 2 || !isAddressEqual(wallet.account.address, intent.payer) || (await getChainId(wallet)) !== intent.chains[0])
     throw new BundleFormError(`This revokes nothing: expected an intent of version 2, and the wallet of its payer ${intent.payer} on chain ${intent.chains[0]}.`)
-  return writeContract(wallet, { ...intents, chain: wallet.chain ?? null, functionName: 'revoke', args: [hashTypedData(intentTypedData(intent))] })
+  return writeContract(wallet, { ...intents, ...senderOf(wallet, parameters), functionName: 'revoke', args: [hashTypedData(intentTypedData(intent))] })
 }
 
 /** Whether an account of the client's chain executes intents of version 2. */
@@ -96,23 +120,23 @@ export type EnableIntentsParameters = {
   account?: Account | undefined
   /** Also if the account delegates to another contract, which it then no longer does. */
   replace?: boolean | undefined
-}
+} & MaxTipsOption
 
 /**
  * Delegates a key's account to `syncAccountAddress` by EIP-7702, on the wallet's chain. The wallet pays the gas, so it can be a
  * sponsor's. A Safe or an ERC-7579 account installs `syncIntentsAddress` as a module instead.
  */
 export async function enableIntents(wallet: RollupWallet, parameters: EnableIntentsParameters = {}): Promise<Hash> {
-  onlyKnown('The request', parameters, ['account', 'replace'])
+  onlyKnown('The request', parameters, ['account', 'replace', 'maxTips'])
   const { account = wallet.account, replace } = parameters
   if (!account.signAuthorization)
     throw new BundleFormError('The account cannot sign an EIP-7702 authorization: expected a local account. A smart account installs syncIntentsAddress as a module.')
-  await requireCode(wallet, syncAccountAddress)
+  await requireCode(wallet, syncAccountAddress, 2)
   const code = await getCode(wallet, { address: account.address })
   if (code && code !== concat(['0xef0100', syncAccountAddress]).toLowerCase() && !replace)
     throw new BundleFormError(`${account.address} delegates to 0x${code.slice(8)}: set replace to give that up.`)
   const self = isAddressEqual(account.address, wallet.account.address)
   const authorization = await signAuthorization(wallet, { account, address: syncAccountAddress, ...(self && { executor: 'self' }) })
   // It does not call the account: if the authorization is stale, other code there would spend a sponsor's gas.
-  return sendTransaction(wallet, { chain: wallet.chain ?? null, to: zeroAddress, authorizationList: [authorization] })
+  return sendTransaction(wallet, { ...senderOf(wallet, parameters), to: zeroAddress, authorizationList: [authorization] })
 }
