@@ -47,7 +47,7 @@ func (d *Devnet) SignIntentV2(ctx context.Context, user Account, calls ...intent
 
 // SignIntent simulates calls, and signs an intent for them. The user needs EnableIntents on the chain of the first.
 func (d *Devnet) SignIntent(ctx context.Context, user Account, calls ...intent.Call) (*intent.Intent, error) {
-	in := &intent.Intent{Version: 2, User: user.Address, Calls: calls, Deadline: now() + intentSeconds}
+	in := &intent.Intent{User: user.Address, Calls: calls, Deadline: now() + intentSeconds}
 	if _, err := d.RPC().PrepareIntentUpTo(ctx, in, big.NewInt(params.Ether)); err != nil {
 		return nil, err
 	}

@@ -76,11 +76,11 @@ func (m *measurement) deposit(ctx context.Context) error {
 	if _, err := deposits.Execute(ctx); err != nil {
 		return err
 	}
-	trial := &intent.Intent{Version: 2, User: workload.IntentUser(devnet.MustUser(account(0))).Address}
+	trial := &intent.Intent{User: workload.IntentUser(devnet.MustUser(account(0))).Address}
 	for _, chain := range chains[:2] {
 		trial.Calls = append(trial.Calls, devnet.MintToken(chain, 0, m.d.Genesis().TestToken, common.Address{1}, common.Big1).Call())
 	}
-	_, err := m.d.RPC().PrepareIntent(ctx, trial)
+	_, err := m.d.RPC().PrepareIntentUpTo(ctx, trial, big.NewInt(params.Ether))
 	return err
 }
 

@@ -107,7 +107,7 @@ func (f *forgery) include(ctx context.Context, session engine.Session, chain uin
 // mintingIntent mints on both chains.
 func (s *scenario) mintingIntent() synccall.Subject {
 	u, token := s.signer(), s.Genesis().TestToken
-	in := &intent.Intent{Version: 2, User: u.Address, Payer: u.Address, Chains: []uint64{chainA, chainB}, Gas: 500_000, Deadline: s.slotNow() + longest}
+	in := &intent.Intent{User: u.Address, Payer: u.Address, Chains: []uint64{chainA, chainB}, Gas: 500_000, Deadline: s.slotNow() + longest}
 	for _, id := range in.Chains {
 		in.Calls = append(in.Calls, devnet.MintToken(id, 0, token, u.Address, common.Big1).Call())
 	}

@@ -25,16 +25,16 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
 )
 
-// signer is a new account that has nothing but a deposit at the router of A.
-type signer struct {
-	devnet.Account
-	deposited devnet.Executed
-}
+// signer is a new account that has enabled intents on A, and has ether and a deposit there.
+type signer struct{ devnet.Account }
 
 func (s *scenario) signer() signer {
 	s.t.Helper()
 	a := s.fresh()
-	return signer{a, s.executes(s.NewBundle().Tx(s.user(0), devnet.RouterDeposit(chainA, a.Address, ether(10))))[0]}
+	s.executes(s.NewBundle().
+		Tx(s.user(0), devnet.Transfer(chainA, 0, a.Address, ether(3))).
+		Tx(s.user(0), devnet.Enabling(chainA, a, a.Address, ether(10))))
+	return signer{a}
 }
 
 // sign makes an intent without a simulation, so that it may fail. Its fee is enough whatever prices do meanwhile.
@@ -88,9 +88,7 @@ func (s *scenario) sendIntent(in *intent.Intent) common.Hash {
 // synchronousCalls: one intent reads B, trades there with a flash loan of A, and sends ether there.
 // Its blocks become cross-safe.
 func synchronousCalls(s *scenario) {
-	u, friend, loan := signer{Account: s.fresh()}, s.fresh().Address, ether(50)
-	s.executes(s.NewBundle().Tx(s.user(0), devnet.Transfer(chainA, 0, u.Address, ether(3))))
-	require.NoError(s.t, s.EnableIntents(s.ctx, chainA, u.Account, ether(1)))
+	u, friend, loan := s.signer(), s.fresh().Address, ether(50)
 	m, err := s.OpenMarketV2(s.ctx, s.user(0), map[uint64]devnet.Liquidity{
 		chainA: {Base: ether(1000), Quote: ether(1000)},
 		chainB: {Base: ether(1000), Quote: ether(2000)},
@@ -133,8 +131,6 @@ func losingTrade(s *scenario, desk *devnet.FlashDesk, u signer) {
 	before, err := desk.Holdings(s.ctx, u.Address)
 	require.NoError(s.t, err)
 	in := s.sign(u, desk.Trade(ether(900), common.Big0))
-	in.Version = 2
-	require.NoError(s.t, in.Sign(u.Key))
 	file, err := json.Marshal(in)
 	require.NoError(s.t, err)
 	out, code := s.cli(string(file), "intent", "simulate", "--rpc", s.SharedSequencerURL())
@@ -157,7 +153,7 @@ func (s *scenario) intentByHand(u signer, calls ...intent.Call) *rpc.BundleStatu
 	s.t.Helper()
 	key, url := filepath.Join(s.t.TempDir(), "key"), s.SharedSequencerURL()
 	require.NoError(s.t, os.WriteFile(key, []byte(hexutil.Encode(crypto.FromECDSA(u.Key))), 0o600))
-	file, err := json.Marshal(map[string]any{"version": "0x2", "user": u.Address, "calls": calls})
+	file, err := json.Marshal(map[string]any{"user": u.Address, "calls": calls})
 	require.NoError(s.t, err)
 	out, code := s.cli(string(file), "intent", "simulate", "--rpc", url)
 	require.Zero(s.t, code, out)
@@ -165,7 +161,7 @@ func (s *scenario) intentByHand(u signer, calls ...intent.Call) *rpc.BundleStatu
 	require.Contains(s.t, out, "chains [901 902]")
 	require.Contains(s.t, out, "─ chain 902: STATICCALL ")
 
-	signed, code := s.cli(string(file), "intent", "sign", "--rpc", url, "--sender-key-file", key)
+	signed, code := s.cli(string(file), "intent", "sign", "--max-fee", "0.1", "--rpc", url, "--sender-key-file", key)
 	require.Zero(s.t, code)
 	var sent client.SendResult
 	require.Zero(s.t, s.cliJSON(&sent, signed, "intent", "send", "--rpc", url))

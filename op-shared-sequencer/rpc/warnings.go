@@ -56,7 +56,7 @@ func warnings(items []Item) (out []string) {
 		var what string
 		switch {
 		case turnedAway(f, intent.Router):
-			what = "a contract uses the first router, which needs an intent without a version"
+			what = "a contract uses the first router, which needs an intent of version 1"
 		case turnedAway(f, intent.RouterV2):
 			what = "a contract uses the second router, which needs an intent of version 2 or an item with sync"
 		// A proxy's address is a hash, so it cannot be told from any other without code.

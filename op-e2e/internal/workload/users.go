@@ -287,7 +287,7 @@ func (s *sender) call(ctx context.Context, r *history.Request, payee devnet.Acco
 
 func (s *sender) intent(ctx context.Context, r *history.Request, payee devnet.Account) (*client.SendResult, error) {
 	user := IntentUser(s.account)
-	in := &intent.Intent{Version: 2, User: user.Address, Payer: s.account.Address}
+	in := &intent.Intent{User: user.Address, Payer: s.account.Address}
 	for _, chain := range []uint64{s.From, s.To} {
 		in.Calls = append(in.Calls, devnet.MintToken(chain, 0, s.w.cfg.Token, payee.Address, big.NewInt(amount)).Call())
 		r.Payments = append(r.Payments, history.Payment{Chain: chain, Token: s.w.cfg.Token, To: payee.Address, Amount: amount})
