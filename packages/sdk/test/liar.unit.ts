@@ -143,7 +143,14 @@ const programs: Record<string, { run(s: Setting): Promise<unknown>; judge(s: Set
     judge: (s) => judgeBundle(s, 2, 3, cap + 2n * rebate),
   },
   envelope: {
-    run: async (s) => s.client.sendEncryptedTransaction({ ...two(s)[0]!, gas: 21_000n, chains: s.chains, compareWith: [honest()] }),
+    async run({ client, chains, transactions }) {
+      // The SDK checks the signatures in an envelope.
+      const signTransaction: typeof key.signTransaction = async (transaction) => {
+        transactions.push(transaction)
+        return key.signTransaction(transaction)
+      }
+      return client.sendEncryptedTransaction({ chainId: 901, account: { ...key, signTransaction }, to, gas: 21_000n, chains, compareWith: [honest()] })
+    },
     judge: (s) => judgeBundle(s, 1, 25),
   },
   intent: { run: (s) => s.client.writeSyncContract({ ...buy, account: s.account }), judge: judgeIntents },
