@@ -105,6 +105,7 @@ func extraStages(s suites) []stage {
 	return append(all, []stage{
 		{name: "clients", needs: "build/clients build/devnet build/dev tools", after: "gateway", command: "ops/clients/test.sh run"},
 		{name: "clients/released", needs: "build/devnet", after: "sdk site gateway clients", command: "ops/clients/released.sh"},
+		{name: "clients/apps", needs: "build/dev", after: "dev clients", command: "ops/scripts/dev.sh released"},
 		{name: "clients/documented", wide: true, needs: "build/devnet build/programs/others", after: "sdk site gateway clients clients/released", command: "ops/clients/documented.sh"},
 		{name: "unit/race/others", needs: "build/contracts build/race/others", after: "build/programs", watches: files(s.concurrent), command: allBut(withRace(goTest()), s.concurrent, s.sequentialOthers, s.extra)},
 		{name: "op-geth/ours/race", needs: "build/race/others", watches: files(s.racyPatches), command: raceTest + "-run " + names(s.racyPatches) + imports(s.racyPatches)},

@@ -1,6 +1,6 @@
 // Does what the guides say, each in an empty folder outside the checkout. ops/clients/test.sh runs this in the checkout's root,
 // with a node_modules into which npm has installed the SDK from git.
-import { spawn } from 'node:child_process'
+import { spawn, spawnSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
@@ -23,13 +23,19 @@ async function startNetwork(t: TestContext, cwd: string): Promise<string> {
   throw new Error(`sharedseq-dev did not start: ${errors}`)
 }
 
-for (const page of ['README.md', 'docs/tutorial.md', 'docs/sync-calls.md']) {
-  test(page, async (t) => {
-    const cwd = mkdtempSync(join(tmpdir(), 'page-'))
-    t.after(() => rmSync(cwd, { recursive: true }))
-    const text = readFileSync(page, 'utf8')
-      .replaceAll('http://127.0.0.1:7546', await startNetwork(t, cwd))
-      .replaceAll('/path/to/the/checkout/bin', `'${resolve('bin')}'`)
-    await follow(page, guideIn(page, text), cwd, fromGit)
-  })
+async function tryOut(t: TestContext, page: string, written: string): Promise<void> {
+  const cwd = mkdtempSync(join(tmpdir(), 'page-'))
+  t.after(() => rmSync(cwd, { recursive: true }))
+  const text = written.replaceAll('http://127.0.0.1:7546', await startNetwork(t, cwd)).replaceAll('/path/to/the/checkout/bin', `'${resolve('bin')}'`)
+  await follow(page, guideIn(page, text), cwd, fromGit)
 }
+
+for (const page of ['README.md', 'docs/tutorial.md', 'docs/sync-calls.md']) test(page, (t) => tryOut(t, page, readFileSync(page, 'utf8')))
+
+// The other guides of releases run on a devnet, in documented/main.ts.
+const [release, commit] = readFileSync('ops/releases', 'utf8').trim().split('\n').at(-1)!.split(' ')
+test(`the tutorial of ${release}`, async (t) => {
+  const { status, stdout } = spawnSync('git', ['show', `${commit}:docs/tutorial.md`], { encoding: 'utf8' })
+  if (status !== 0) return console.log(`SKIPPED: the release ${release} is not in this clone: git fetch --unshallow`)
+  await tryOut(t, 'docs/tutorial.md', stdout)
+})

@@ -22,6 +22,8 @@ var (
 	operator    = must(client.Dial(ctx, operatorURL))
 	rollup      = must(ethclient.Dial(os.Getenv("ROLLUP_A")))
 
+	secondOperator = must(client.Dial(ctx, operatorURL))
+
 	key       = must(crypto.ToECDSA(given("KEY")))
 	senderKey = key
 	user      = crypto.PubkeyToAddress(key.PublicKey)

@@ -3,12 +3,13 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { parseGwei } from 'viem'
-import { startDevnet } from '../devnet.js'
+import { deployFirstRouter, startDevnet } from '../devnet.js'
 import { pace } from '../server.js'
+import { worksOrNamesItsStep } from './broken.js'
 import { caseOf } from './cases.js'
 import { Chains } from './chains.js'
 import { bidWithoutAuction, multicallAtTheLimit, staleBundle, unevenBid } from './losses.js'
-import { findExamples } from './manuals.js'
+import { type Example, findExamples } from './manuals.js'
 import { buildGo } from './run.js'
 
 const [trees, only = ''] = process.argv.slice(2) as [string, string?]
@@ -26,14 +27,16 @@ for (const order of ['arrival', 'auction']) {
       const devnet = await startDevnet('--bundles.order', order, '--subblocks', '1')
       t.after(() => devnet.stop())
       const chains = new Chains(devnet.endpoints)
+      await deployFirstRouter(devnet.endpoints, (await chains.newUser()).account)
       await chains.setMinimumTip(tip)
 
       const check = async (parent: TestContext, name: string, body: (t: TestContext) => Promise<void>) => {
         if (new RegExp(only).test(`${market}: ${name}`)) await parent.test(name, body)
       }
-      const runAll = (name: string, some: typeof examples) =>
+      const tryOut = async (example: Example) => worksOrNamesItsStep(example, caseOf(example)({ example, chains, user: await chains.newUser() }))
+      const runAll = (name: string, some: Example[]) =>
         t.test(name, { concurrency: 6 }, async (t) => {
-          await Promise.all(some.map((example) => check(t, example.name, async () => caseOf(example)({ example, chains, user: await chains.newUser() }))))
+          await Promise.all(some.map((example) => check(t, example.name, () => tryOut(example))))
         })
 
       await check(t, 'no loss by a multicall beyond the limit', () => multicallAtTheLimit(chains))

@@ -43,6 +43,9 @@ function spelledOut(guide: string): string {
   return guide.replace(/^node shop\.mjs$/m, `${guide.match(/^npx solcjs .*/m)![0]}\n$&`)
 }
 
+/** The second router's intents need an account that has enabled them. */
+const usesFirstRouter = (code: string) => /writeSyncContract|SendIntent|intent send/.test(code) && !/enableIntents|intent enable|AccountSetup/.test(code)
+
 function examplesOf(page: string, text: string): Pick<Example, 'name' | 'language' | 'code'>[] {
   const guide = guideIn(page, text)
   if (/^sharedseq-dev /m.test(guide)) return [] // it needs the network for tests: pages.ts
@@ -56,7 +59,10 @@ function examplesOf(page: string, text: string): Pick<Example, 'name' | 'languag
     .filter(({ language, code }) => sends[language]?.test(code))
 }
 
-/** Pairs each release's examples with its own SDK and with today's, but no code twice with the same one. Commands are today's. */
+/**
+ * Pairs each release's examples with its own SDK and with today's, but no code twice with the same one. Commands are today's.
+ * The first router's examples run only with their own SDK.
+ */
 export function findExamples(trees: string): Example[] {
   const found = new Map<string, Example>()
   for (const release of readdirSync(trees).sort().reverse()) {
@@ -67,6 +73,7 @@ export function findExamples(trees: string): Example[] {
       if (otherPages.includes(page) || !existsSync(file)) continue
       for (const { name, language, code } of examplesOf(page, readFileSync(file, 'utf8'))) {
         for (const sdk of language === 'sh' ? ['today'] : [release, 'today']) {
+          if (sdk === 'today' && usesFirstRouter(code)) continue
           const key = sdk + (language === 'guide' ? scriptOf(page, code).script : code)
           if (!found.has(key)) found.set(key, { name: `${release} ${name} with the programs of ${sdk}`, page, language, code, tree: join(trees, sdk) })
         }

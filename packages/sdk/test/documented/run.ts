@@ -34,6 +34,7 @@ const devKey = '0x59c6995e998f97a5a0044966f0945389dc9e86dae88c7a8412f4603b6b7869
 export async function run(setting: Setting, given: Given = {}): Promise<void> {
   const { example, chains, user } = setting
   let code = example.code
+    .replaceAll('http://bob:8570', `${chains.endpoints.sharedSequencer}/?as=bob`) // the devnet has one operator
     .replaceAll(operatorURL, chains.endpoints.sharedSequencer)
     .replaceAll('http://127.0.0.1:9545', chains.rpc(A))
     .replaceAll('http://127.0.0.1:9546', chains.rpc(B))
