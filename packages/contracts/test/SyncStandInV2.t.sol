@@ -17,6 +17,23 @@ contract Witness {
     }
 }
 
+contract Tipper {
+    function callThenTip(Puppet _puppet) external payable {
+        _puppet.store(1);
+        Sync.ROUTER.tip{ value: msg.value }();
+    }
+
+    function tipThenRead(Puppet _puppet) external payable {
+        Sync.ROUTER.tip{ value: msg.value }();
+        _puppet.stored();
+    }
+
+    function tryTip(Puppet _puppet) external payable {
+        _puppet.store(_puppet.stored() + 1);
+        try Sync.ROUTER.tip{ value: msg.value }() { } catch { }
+    }
+}
+
 /// @notice The rules that both stand-ins share are tested with the first.
 contract SyncStandInV2_Test is Test {
     uint256 constant A = 901;
@@ -52,6 +69,33 @@ contract SyncStandInV2_Test is Test {
         toB.pass(toA, store);
         assertEq(a.stored(), 7);
         assertEq(sync.currentChain(), A);
+    }
+
+    function test_tip_needsARemoteCall() public {
+        address tipper = address(new Tipper());
+        sync.execute{ value: 5 }(USER, A, tipper, abi.encodeCall(Tipper.callThenTip, (toB)));
+        sync.execute{ value: 5 }(USER, A, tipper, abi.encodeCall(Tipper.tipThenRead, (toB)));
+        assertEq(address(sync).balance, 10);
+        vm.expectRevert(ISyncRouterV2.NotInExecution.selector);
+        sync.execute{ value: 5 }(USER, A, tipper, abi.encodeCall(Tipper.callThenTip, (a)));
+        vm.expectRevert(ISyncRouterV2.NotInExecution.selector);
+        sync.execute{ value: 5 }(USER, A, tipper, abi.encodeCall(Tipper.tipThenRead, (a)));
+    }
+
+    function test_tip_thatIsCaught_staysWithTheContract() public {
+        address tipper = address(new Tipper());
+        sync.execute{ value: 5 }(USER, A, tipper, abi.encodeCall(Tipper.tryTip, (a)));
+        assertEq(tipper.balance, 5);
+        assertEq(a.stored(), 1);
+        sync.execute{ value: 5 }(USER, A, tipper, abi.encodeCall(Tipper.tryTip, (toB)));
+        assertEq(address(sync).balance, 5);
+    }
+
+    function test_tip_inAPlainCall_followsARemoteCall() public {
+        Tipper tipper = new Tipper();
+        tipper.callThenTip{ value: 5 }(toB);
+        vm.expectRevert("SyncStandIn: tip() reverts without a remote call. If that comes later, use execute");
+        tipper.callThenTip{ value: 5 }(a);
     }
 
     function test_user_isItselfAtHome() public {

@@ -42,7 +42,7 @@ abstract contract StandInRouterV2 is StandInProxies {
     address private constant MESSENGER = 0x4200000000000000000000000000000000000023;
 
     /// @notice See ISyncRouterV2.
-    function tip() external payable { }
+    function tip() external payable virtual { }
 
     /// @notice The entry for proxies. It ends with the raw result.
     function proxied(address _sender, bytes memory _data) external payable {

@@ -48,6 +48,9 @@ contract SyncStandInV2 is StandInRouterV2, StandInRules {
     /// @notice What a transaction may use on each other chain.
     uint256 public constant MAX_GAS = 4_500_000;
 
+    /// @notice Whether the running transaction is known to make no remote call.
+    bool private isLocal;
+
     /// @notice Runs a whole transaction of a user, with the caller's ether. Unlike a plain call, it counts the limits over
     ///         all remote calls, and reverts on an abort that a contract has caught.
     function execute(address _user, uint256 _chainId, address _to, bytes memory _data) external payable returns (bytes memory) {
@@ -58,12 +61,48 @@ contract SyncStandInV2 is StandInRouterV2, StandInRules {
         CHEATS.deal(address(this), address(this).balance - msg.value);
         CHEATS.deal(_user, _user.balance + msg.value);
         CHEATS.chainId(_chainId);
-        CHEATS.prank(_user, _user);
-        (bool ok, bytes memory result) = _to.call{ value: msg.value }(_data);
+        bool ok;
+        bytes memory result;
+        try this.transact(_user, _to, msg.value, _data) returns (bool succeeded, bytes memory output) {
+            (ok, result) = (succeeded, output);
+        } catch {
+            // As on a chain, it then runs outside of an execution, where a contract can catch the tip's revert.
+            isLocal = true;
+            (ok, result) = this.transact(_user, _to, msg.value, _data);
+            isLocal = false;
+        }
         CHEATS.chainId(outside);
         _finish(_chainId, ok);
         if (!ok) bubble(result);
         return result;
+    }
+
+    /// @notice The frame of a transaction. It reverts if that has tipped, and has made no remote call before or after.
+    function transact(
+        address _user,
+        address _to,
+        uint256 _value,
+        bytes memory _data
+    )
+        external
+        onlySelf
+        returns (bool ok_, bytes memory result_)
+    {
+        (int256 tips, int256 calls) = (Notes.count("tips"), Notes.count("remote calls"));
+        CHEATS.prank(_user, _user);
+        (ok_, result_) = _to.call{ value: _value }(_data);
+        if (Notes.count("tips") > tips && Notes.count("remote calls") == calls) revert ISyncRouterV2.NotInExecution();
+    }
+
+    /// @notice See ISyncRouterV2. Nothing tells where a plain call's transaction ends, so there each tip has to follow a remote call.
+    function tip() external payable override {
+        if (isLocal) revert ISyncRouterV2.NotInExecution();
+        if (budget > 0) {
+            Notes.add("tips", 1);
+            return;
+        }
+        require(Notes.count("may tip") > 0, "SyncStandIn: tip() reverts without a remote call. If that comes later, use execute");
+        Notes.put("may tip", abi.encode(false));
     }
 
     /// @notice The frame of a request on its destination.
@@ -72,7 +111,9 @@ contract SyncStandInV2 is StandInRouterV2, StandInRules {
     }
 
     function _remote(Request memory _r) internal override returns (bool ok_, bytes memory result_) {
+        Notes.add("remote calls", 1);
         if (budget > 0) return _counted(_r);
+        Notes.put("may tip", abi.encode(true));
         // Nothing tells where a plain call's transaction begins, so each of its remote calls counts as one.
         if (!_r.reads) {
             _begin(_r.from, MAX_GAS);
