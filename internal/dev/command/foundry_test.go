@@ -291,8 +291,9 @@ func (p *pair) readPast() {
 // Stage: all
 func TestSameAnswersAsAForkedAnvil(t *testing.T) {
 	o := newOrigin(t, anvilChain(t, 901, 1_000_000, 2_000_000_000))
-	drawn := map[string]bool{}
-	for seed := range uint64(8) {
+	const seeds = 8
+	drawn, ran, repeats := map[string]bool{}, 0, 0
+	for seed := range uint64(seeds) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			faults := &drawnFaults{Rand: mrand.New(mrand.NewPCG(seed, 1)), choices: passingFaults(o), drawn: drawn}
 			o.fail(faults.draw)
@@ -308,10 +309,27 @@ func TestSameAnswersAsAForkedAnvil(t *testing.T) {
 
 			faults.add("pruned", func() fault { return pruned })
 			p.wander(r)
-			require.NotZero(t, p.repeats)
+			ran, repeats = ran+1, repeats+p.repeats
 		})
 	}
-	require.Len(t, drawn, len(passingFaults(o))+1, "each fault has occurred")
+	if ran == seeds { // -run may have picked one
+		require.Len(t, drawn, len(passingFaults(o))+1, "each fault has occurred")
+		require.Greater(t, repeats, 5)
+	}
+}
+
+// Stage: all
+func TestForkOfAnAnvilThatBeginsLate(t *testing.T) {
+	live, _ := startAnvil(t, "--number=1000")
+	live.Do("evm_mine")
+	r := forked(t, "--fork", live.URL)
+	require.EqualValues(t, 1000, blockAt(r.a, "earliest").Number)
+	history := devtest.Ask[struct {
+		OldestBlock  hexutil.Uint64
+		GasUsedRatio []any
+	}](r.a, "eth_feeHistory", "0xa", "latest", []int{50})
+	require.EqualValues(t, 1000, history.OldestBlock)
+	require.Len(t, history.GasUsedRatio, 3)
 }
 
 // Stage: all

@@ -45,6 +45,9 @@ func (f *forks) passingFaults() {
 			func() { f.a.Write(through(devtest.Catch, stored, words(key, 7))) },
 			func() { require.Equal(f, blockAt(f.A.Client, old).Hash, hashOf(f.a, old), name) },
 			func() { require.Equal(f, blockAt(f.A.Client, n-100), blockAt(f.a, n-100), name) },
+			func() {
+				require.Len(f, devtest.Ask[struct{ GasUsedRatio []any }](f.a, "eth_feeHistory", "0x3", n).GasUsedRatio, 3, name)
+			},
 			func() { require.Equal(f, f.A.old, f.a.Receipt(f.A.old.TxHash), name) },
 			func() { require.Equal(f, []uint64{77}, loggedKeys(f.a, devtest.Tx{"fromBlock": n - 30}), name) },
 		} {

@@ -49,9 +49,16 @@ func (h *FeeHistory) hasBlobs() bool {
 func (o *Origin) FeeHistory(blocks, last uint64, percentiles []float64) (*FeeHistory, error) {
 	whole := new(FeeHistory)
 	for have := uint64(0); have < blocks; have = uint64(len(whole.GasUsedRatio)) {
+		newest, err := o.recent(last - have)
+		if err != nil {
+			return nil, err
+		}
 		var part *FeeHistory
-		err := o.persist("eth_feeHistory", func() (err error) {
+		err = o.persist("eth_feeHistory", func() (err error) {
 			part, err = o.feeHistory(blocks-have, last-have, percentiles)
+			if err == nil && len(part.GasUsedRatio) == 0 && newest != nil {
+				return fmt.Errorf("it has answered with no history of block %d", newest.Number)
+			}
 			return err
 		})
 		if err != nil {
@@ -77,6 +84,9 @@ func (o *Origin) feeHistory(blocks, last uint64, percentiles []float64) (*FeeHis
 	}
 	got := len(h.GasUsedRatio)
 	fitsRange := uint64(got) <= blocks && uint64(h.OldestBlock)+uint64(got) == last+1
+	if !fitsRange && uint64(got) < blocks { // anvil leaves out the blocks before its first, but counts from the oldest that was asked for
+		return o.feeHistory(uint64(got), last, percentiles)
+	}
 	hasRewards := len(percentiles) == 0 || len(h.Reward) == got
 	if !fitsRange || !hasRewards || len(h.BaseFeePerGas) != got+1 {
 		return nil, fmt.Errorf("it has answered with no whole history up to block %d", last)

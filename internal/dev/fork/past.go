@@ -17,6 +17,9 @@ type Place struct {
 	recent *Block
 }
 
+// Earliest is the place of that tag. Its number is up to the provider, which may have pruned the first blocks.
+var Earliest = new(Place)
+
 // BlockAt returns the place of a number up to the fork's.
 func (o *Origin) BlockAt(number uint64) (*Place, error) {
 	b, err := o.recent(number)
@@ -73,9 +76,12 @@ func (o *Origin) locate(claimed *hexutil.Uint64, has func(*Block) bool) (*Place,
 // AskOfBlock passes on a request whose param of that index names a block. Its error is a revert, as the origin has sent it, or a *Failure.
 func (o *Origin) AskOfBlock(at *Place, method string, params []any, block int) (result json.RawMessage, _ error) {
 	err := o.persist(method, func() (err error) {
-		if at.recent == nil {
+		switch {
+		case at == Earliest:
+			result, err = lookUp[json.RawMessage](o.provider, method, params...)
+		case at.recent == nil:
 			result, err = o.askOfOld(at.Number, method, params)
-		} else {
+		default:
 			result, err = askFor[json.RawMessage](o, question{of: at.recent, method: method, args: params, block: block})
 		}
 		if errors.Is(err, errNull) && strings.HasSuffix(method, "AndIndex") { // the block exists, but that entry need not
