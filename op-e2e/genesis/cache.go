@@ -17,7 +17,7 @@ import (
 )
 
 // cacheVersion changes when the same config and artifacts give another result: with this package or upstream's version.
-const cacheVersion = "8 optimism v1.22.0"
+const cacheVersion = "9 optimism v1.22.0"
 
 // cachedDeploy is deploy with its result kept in cfg.CacheDir. A file there that cannot be read is made again.
 func cachedDeploy(ctx context.Context, cfg *Config) (*state.State, error) {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { after, test } from 'node:test'
-import { tokenBridgeAbi, tokenBridgeAddress } from '@op-shared-sequencer/sdk'
+import { tokenBridgeAbi, tokenBridgeAddress, wrapperAbi, wrapperFactoryAbi, wrapperFactoryAddress } from '@op-shared-sequencer/sdk'
 import { startDev } from '@op-shared-sequencer/sdk/dev'
-import { concat, encodeDeployData, erc20Abi, getContract, getCreate2Address, maxUint256, parseAbi, parseEther, zeroHash } from 'viem'
+import { erc20Abi, getContract, maxUint256, parseAbi, parseEther } from 'viem'
 
 const { APP_ORIGIN, MARKET_ORIGIN, USDC, HOLDER, UNISWAP, SHAREDSEQ_DEV } = process.env
 const dev = await startDev({ fork: [APP_ORIGIN, MARKET_ORIGIN], program: SHAREDSEQ_DEV })
@@ -25,13 +25,11 @@ const usdc = at(market, USDC, [...erc20Abi, ...parseAbi(['function blacklister()
 const uniswap = at(market, UNISWAP, artifact('IUniswapV2Router01').abi)
 const weth = await uniswap.read.WETH()
 
-// The wrapper, at one address on both chains.
-const { abi, bytecode } = artifact('WrappedToken')
-const deployer = '0x4e59b44847b379578588920cA78FbF26c0B4956C'
-const initCode = encodeDeployData({ abi, bytecode: bytecode.object, args: [market.chain.id, USDC, 'Wrapped USDC', 'wUSDC', 6] })
-const wrapper = getCreate2Address({ from: deployer, salt: zeroHash, bytecode: initCode })
-for (const chain of [app, market]) await chain.walletClient.sendTransaction({ to: deployer, data: concat([zeroHash, initCode]) })
-const [wrappedOnApp, wrappedOnMarket] = [at(app, wrapper, abi), at(market, wrapper, abi)]
+// One transaction deploys the wrapper on both chains, at one address.
+const factory = at(app, wrapperFactoryAddress, wrapperFactoryAbi)
+await factory.write.deploy([market.chain.id, USDC])
+const wrapper = await factory.read.wrapperOf([market.chain.id, USDC])
+const [wrappedOnApp, wrappedOnMarket] = [at(app, wrapper, wrapperAbi), at(market, wrapper, wrapperAbi)]
 
 // The user gets 1,000 USDC, wraps them, and moves them to the app's chain.
 await usdc.write.transfer([user, 1_000_000_000n], await impersonate(HOLDER))

@@ -175,6 +175,9 @@ func startChain(id uint64, actorCode, tokenCode *artifact) *chain {
 	}
 	if id != routerless {
 		for _, c := range append([]syncrouter.Contract{syncrouter.First}, syncrouter.Contracts...) {
+			if c.Address == syncrouter.WrapperFactory { // it is large, and no test here wraps a token
+				continue
+			}
 			send(predeploys.DeterministicDeploymentProxyAddr, 0, slices.Concat(make([]byte, 32), contract(c.Name)().Bytecode.Object))
 		}
 	}

@@ -19,11 +19,15 @@ type Contract struct {
 	Address common.Address `json:"address"`
 }
 
+// WrapperFactory deploys the wrappers of existing tokens, which TokenBridge moves.
+var WrapperFactory = common.HexToAddress("0x09A2eDA55ab90A4DEede92012aDAf630d8882c09")
+
 // Contracts are in the order of their deployment.
 var Contracts = []Contract{
 	{"SyncRouterV2", intent.RouterV2},
 	{"SyncIntents", intent.Entry},
 	{"TokenBridge", intent.TokenBridge},
+	{"WrapperFactory", WrapperFactory},
 }
 
 // First is the first router. It has known faults, so a chain gets it only from [Read] of its own file.

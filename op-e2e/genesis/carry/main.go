@@ -18,7 +18,7 @@ import (
 )
 
 // deployed are the contracts that commands deploy.
-var deployed = []string{"SyncRouterV2", "SyncIntents", "TokenBridge", "CertificateVerifier", "CertificateVerifierV2", "OperatorRegistryV2", "FeeDistributorV2", "StatementChecks", "FeeShares", "FeeShareV3"}
+var deployed = []string{"SyncRouterV2", "SyncIntents", "TokenBridge", "WrapperFactory", "CertificateVerifier", "CertificateVerifierV2", "OperatorRegistryV2", "FeeDistributorV2", "StatementChecks", "FeeShares", "FeeShareV3"}
 
 func main() {
 	if len(os.Args) != 3 {

@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/syncrouter"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/testchain"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 )
@@ -68,7 +69,7 @@ func TestDeployRouter(t *testing.T) {
 	code, err := routerCode("")
 	require.NoError(t, err)
 	require.NoError(t, code.Install(params.AllDevChainProtocolChanges.ChainID, alloc))
-	for _, a := range []common.Address{predeploys.DeterministicDeploymentProxyAddr, intent.RouterV2, crypto.CreateAddress(intent.RouterV2, 1), intent.Entry, intent.Account} {
+	for _, a := range []common.Address{predeploys.DeterministicDeploymentProxyAddr, intent.RouterV2, crypto.CreateAddress(intent.RouterV2, 1), intent.Entry, intent.Account, syncrouter.WrapperFactory} {
 		deployed, err := chain.CodeAt(t.Context(), a, nil)
 		require.NoError(t, err)
 		require.NotEmpty(t, deployed)

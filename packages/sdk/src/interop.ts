@@ -22,6 +22,8 @@ export const l2ToL2CrossDomainMessengerAddress: Address = '0x4200000000000000000
 export const superchainETHBridgeAddress: Address = '0x4200000000000000000000000000000000000024'
 /** TokenBridge, which is ours and no predeploy: `sendERC20` moves ERC-7802 tokens by a message, `transferERC20` by a synchronous call. */
 export const tokenBridgeAddress: Address = '0x0D9fB865ABD13C14AED70D98a7726DEBc0b97daF'
+/** WrapperFactory, which is ours too: it deploys the one wrapper of each ERC-20, which TokenBridge moves. */
+export const wrapperFactoryAddress: Address = '0x09A2eDA55ab90A4DEede92012aDAf630d8882c09'
 
 const identifier =
   'struct Identifier { address origin; uint256 blockNumber; uint256 logIndex; uint256 timestamp; uint256 chainId; }'

@@ -125,7 +125,7 @@ contract WrappedTokenInvariants {
 
     function setUp() public {
         installSyncStandIn(HOME);
-        wrapper = deployWrappedToken(HOME, address(token), "Wrapped", "W", 6);
+        wrapper = deployWrappedToken(HOME, address(token));
         handler = new Handler(token, wrapper);
     }
 

@@ -17,8 +17,8 @@ contract ManualTest {
         usdc.mint(address(this), 100e6);
 
         // #region wrap
-        // On each chain, with the same arguments. USDC's home chain is 902.
-        WrappedToken wrapped = deployWrappedToken(902, address(usdc), "Wrapped USDC", "wUSDC", 6);
+        // On each chain. USDC's home chain is 902.
+        WrappedToken wrapped = deployWrappedToken(902, address(usdc));
 
         // On 902.
         usdc.approve(address(wrapped), 100e6);

@@ -150,6 +150,7 @@ func everything(in *inputs) selection {
 			"SyncRouterV2.sol/SyncRouterV2", "SyncIntents.sol/SyncIntents",
 			"FlashLender.sol/FlashLender", "FlashTrader.sol/FlashTrader", "FlashTraderV2.sol/FlashTraderV2",
 			"TokenBridge.sol/TokenBridge", "InteropTestTokenV2.sol/InteropTestTokenV2", "SwapPoolV2.sol/SwapPoolV2",
+			"WrapperFactory.sol/WrapperFactory", "Wrapper.sol/Wrapper",
 		},
 	}
 }
