@@ -110,24 +110,13 @@ func areReceiptsOf(text json.RawMessage, of *Block) error {
 // askFor is one try of a question, unless the cache has its answer.
 func askFor[T any](o *Origin, q question) (value T, _ error) {
 	method, args := q.byHash()
-	check, isCached := checks[method]
-	valueOf := func(a answer) (value T, _ error) {
-		if a.Revert != nil {
-			return value, revert{a.Revert}
-		}
-		if isCached {
-			if err := check(a.Result, q.of); err != nil {
-				return value, err
-			}
-		}
-		return decode[T](a.Result)
-	}
 	key, err := keyOf(method, args)
 	if err != nil {
 		return value, err
 	}
+	isCached := checks[method] != nil
 	if a, known := o.cache.get(key); known && isCached {
-		if value, err := valueOf(a); err == nil || a.Revert != nil { // a damaged entry is asked for again
+		if value, err := valueOf[T](a, q); err == nil || a.Revert != nil { // a damaged entry is asked for again
 			return value, err
 		}
 	}
@@ -136,16 +125,29 @@ func askFor[T any](o *Origin, q question) (value T, _ error) {
 		return value, err
 	}
 	a.Question = key
-	value, err = valueOf(a)
-	if isSound := err == nil || a.Revert != nil; !isSound || !isCached {
-		return value, err
-	}
-	if hasNamedHash {
+	value, err = valueOf[T](a, q)
+	isWrong := err != nil && a.Revert == nil
+	switch {
+	case isWrong || !isCached:
+	case hasNamedHash:
 		o.cache.store(a)
-	} else { // behind a balancer, another backend may have confirmed the number
+	default: // behind a balancer, another backend may have confirmed the number
 		o.cache.remember(a)
 	}
 	return value, err
+}
+
+// valueOf checks and decodes an answer. Its error may be a revert.
+func valueOf[T any](a answer, q question) (value T, _ error) {
+	if a.Revert != nil {
+		return value, revert{a.Revert}
+	}
+	if check := checks[hashForm(q.method)]; check != nil {
+		if err := check(a.Result, q.of); err != nil {
+			return value, err
+		}
+	}
+	return decode[T](a.Result)
 }
 
 // send names the block by its hash. If the provider lacks that form, it names the number, and then confirms that this is still the block's.
