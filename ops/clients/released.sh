@@ -25,7 +25,7 @@ while read -r release commit <&3; do
   node_modules/.bin/tsc -p test/tsconfig.json >log || true
   node --test --test-reporter=spec dist-test/*.{unit,devnet}.js >>log || true
   broken=$(sed -En "s/^.*error (TS.*)/$release \1/p; /^✖ failing tests/,\$s/^✖ (.*) \([0-9.]+ms\)$/$release \1/p" log |
-    grep -vxFf "$root/ops/clients/testdata/outdated.txt" || true)
+    grep -vxFf <(sed "s/^${release%.*}\.x /$release /" "$root/ops/clients/testdata/outdated.txt") || true)
   if [ -z "$broken" ] && passed=$(grep '^ℹ pass [1-9]' log) && grep -q '^ℹ cancelled 0' log; then
     echo "$release: ${passed##* } tests pass after $SECONDS s"
   else
