@@ -3,6 +3,7 @@ import { hashesOf, signedAgain, signingOf } from './again.js'
 import { warnOfBid } from './auction.js'
 import { verifyExecution } from './certificates.js'
 import { BundleExpiryError, BundleFormError, BundleNotExecutedError, RateLimitError, WaitForBundleTimeoutError } from './errors.js'
+import { noteSent, noteStatus } from './executed.js'
 import { expiryOf, trustsClock } from './expiry.js'
 import { checkOptions } from './input.js'
 import type { Trust } from './proofs.js'
@@ -105,6 +106,7 @@ async function sendAsItIs(client: Client, bundle: Bundle): Promise<SentBundle> {
           delay: ({ count }) => retryDelay * 2 ** count,
           retryCount,
         })
+  noteSent(client, bundleHash, bundle)
   const bid = auction && fromRpcAuctionBid(auction)
   warnOfBid(bid)
   return { bundleHash, expirySlot: BigInt(expirySlot), ...(bid && { auction: bid }) }
@@ -168,7 +170,7 @@ export async function getBundle(client: Client, { bundleHash }: BundleParameters
 
 /** Asks what became of a bundle. Error: `UnknownBundleError`. */
 export async function getBundleStatus(client: Client, { bundleHash }: BundleParameters): Promise<BundleStatus> {
-  return fromRpcBundleStatus(await request(client, 'sharedseq_bundleStatus', [bundleHash]))
+  return noteStatus(fromRpcBundleStatus(await request(client, 'sharedseq_bundleStatus', [bundleHash])))
 }
 
 export type WaitForBundleParameters = {

@@ -8,6 +8,7 @@ import { encodeBundle, hashBundle } from './encoding.js'
 import { encryptable, gasOf, lastSlot } from './encryptable.js'
 import { type EnvelopeSender, seal, addressOf } from './envelope.js'
 import { BundleFormError, EncryptionKeyError } from './errors.js'
+import { noteSent } from './executed.js'
 import { onlyKnown, wholeNumber } from './input.js'
 import { checkMarks, type Unmarked } from './marks.js'
 import { fromRpcEncryptionKey, request } from './rpc.js'
@@ -132,6 +133,7 @@ export async function sendEncryptedBundle(client: Client, parameters: SendEncryp
     if ('compareWith' in parameters)
       throw new BundleFormError('The bundle is encrypted already: give compareWith to getEncryptionKey.')
     await request(client, 'sharedseq_sendEncryptedBundle', [parameters.envelope])
+    if (parameters.bundle) noteSent(client, parameters.bundleHash, parameters.bundle)
     return parameters
   }
   // A misspelt compareWith, or a key that is not used, would leave the caller trusting this operator unawares.

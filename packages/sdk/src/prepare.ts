@@ -3,6 +3,7 @@ import { type Client, type Hash, type Hex, serializeTransaction, type SignedAuth
 import { estimateMaxPriorityFeePerGas, getBlock, getTransactionCount } from 'viem/actions'
 import { defaultSlots } from './bundle.js'
 import { BundleFormError } from './errors.js'
+import { freshNonce } from './executed.js'
 import { onlyKnown } from './input.js'
 import { digestOf, type Marking, withMark } from './marks.js'
 import { Nonces, useOf, usesOf } from './nonces.js'
@@ -31,7 +32,7 @@ export async function clientsById(chains: readonly Client[]): Promise<ClientOf> 
 
 /** Gives the unsigned items all but their gas. */
 export async function prepare(items: readonly Item[], client: ClientOf, slots: number, tips: readonly Tips[] = []): Promise<(Prepared | BundleItem)[]> {
-  const nonces = new Nonces((chainId, address) => getTransactionCount(client(chainId), { address, blockTag: 'pending' }))
+  const nonces = new Nonces((chainId, address) => freshNonce(chainId, address, () => getTransactionCount(client(chainId), { address, blockTag: 'pending' })))
   const feesOf = new Map<number, Fees>()
   const out: (Prepared | BundleItem)[] = []
   for (const [i, item] of items.entries()) {

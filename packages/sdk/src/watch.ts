@@ -14,6 +14,7 @@ import {
 } from 'viem'
 import { getBundleStatus } from './actions.js'
 import { toSharedSequencerError, WebSocketRequiredError } from './errors.js'
+import { noteStatus } from './executed.js'
 import { checkOptions } from './input.js'
 import { fromRpcBundleStatus, fromRpcSubblock, type RpcBundleStatus, type RpcSubblock } from './rpc.js'
 import type { BundleStatus, Subblock } from './types.js'
@@ -92,7 +93,7 @@ export function watchBundles(client: Client, parameters: WatchBundlesParameters)
   if (bundleHash && !socketTransport(client)) return pollBundle(client, { ...parameters, bundleHash })
   const filter = bundleHash ? [{ bundleHash }] : []
   return subscribe(client, 'watchBundles', ['bundles', ...filter], parameters, (s: RpcBundleStatus) =>
-    onStatus(fromRpcBundleStatus(s)),
+    onStatus(noteStatus(fromRpcBundleStatus(s))),
   )
 }
 

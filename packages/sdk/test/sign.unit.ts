@@ -5,8 +5,10 @@ import {
   BundleFormError,
   BundleSimulationError,
   defaultMaxFee,
+  getBundleStatus,
   replacementMessage,
   type SignBundleParameters,
+  sendBundle,
   signBundle,
   TipsTooHighError,
   type TransactionItem,
@@ -14,6 +16,7 @@ import {
 import {
   concat,
   createClient,
+  custom,
   defineChain,
   type Hex,
   http,
@@ -288,6 +291,23 @@ describe('signBundle', () => {
     await assert.rejects(sign(), /nonce too low/)
     simulated = [behind]
     await assert.rejects(sign({ nonce: 1 }), BundleSimulationError)
+  })
+
+  test("after a bundle was executed, it waits until the rollup's RPC has heard of that", async (t) => {
+    t.mock.timers.enable({ apis: ['Date'] })
+    const bundleHash = `0x${'09'.repeat(32)}` as const
+    const nonces = ['0x3', '0x3', '0x3', '0x4']
+    const request = async ({ method }: { method: string }) =>
+      method === 'eth_getTransactionCount' ? nonces.shift() : { bundleHash, state: 'executed', expirySlot: '0x64', chains: [], items: [] }
+    const node = createClient({ chain: chainA, transport: custom({ request }) })
+    const item = { chainId: 901, account: privateKeyToAccount(generatePrivateKey()), to, gas: 21_000n, maxFeePerGas: 1n, maxPriorityFeePerGas: 1n } as const
+    const sign = async () => (await signBundle(node, { chains: [node], items: [item], mark: false })).bundle
+    await getBundleStatus(node, await sendBundle(node, await sign()))
+    assert.equal(transactionOf((await sign()).items[0]).nonce, 4)
+
+    t.mock.timers.tick(2_000)
+    nonces.push('0x3')
+    assert.equal(transactionOf((await sign()).items[0]).nonce, 3, 'after a reorg')
   })
 
   test('the tips that an operator suggests have a cap, unless the caller sets fees', async () => {
