@@ -28,7 +28,7 @@ func afterJunk(w *world, code string, sponsored bool) *leader {
 	junk.User, junk.Payer, junk.Gas = crypto.CreateAddress(user.Addr, 0), sponsor.Addr, intent.MinGas
 	if sponsored {
 		junk.Gas = 500_000
-		must(0, junk.Sign(sponsor.Key))
+		must(0, named(junk).Sponsor(sponsor.Key, junk.Fee))
 	}
 	for i := range 50 {
 		copied := *junk
