@@ -1,5 +1,5 @@
 // The most that an operator's word can cost. A chain's RPC is usually an operator's gateway, so its suggestions count as that too.
-import { BaseError } from 'viem'
+import { type Account, BaseError, type Chain } from 'viem'
 import { BundleFormError } from './errors.js'
 import { wholeNumber } from './input.js'
 
@@ -37,4 +37,15 @@ export const maxTipsOf = ({ maxTips }: MaxTipsOption, rebate = 0n): bigint => we
 
 export function checkTips(tips: bigint, maxTips: bigint): void {
   if (tips > maxTips) throw new TipsTooHighError(tips, maxTips)
+}
+
+/** A wallet's chain and account, for a transaction. A local account then refuses tips above `maxTips`. Other wallets ask their users. */
+export function senderOf({ chain = null, account }: { chain: Chain | null | undefined; account: Account }, option: MaxTipsOption) {
+  const maxTips = maxTipsOf(option)
+  if (account.type !== 'local') return { chain, account }
+  const signTransaction: typeof account.signTransaction = async (transaction, options) => {
+    checkTips((transaction.gas ?? 0n) * (transaction.maxPriorityFeePerGas ?? transaction.gasPrice ?? 0n), maxTips)
+    return account.signTransaction(transaction, options)
+  }
+  return { chain, account: { ...account, signTransaction } as Account }
 }

@@ -325,7 +325,7 @@ export class BundleFormError extends BaseError {
   override name = 'BundleFormError'
 }
 
-/** A key that nothing is encrypted to: it is malformed, or operators disagree about it. */
+/** A key that nothing is encrypted to: it is malformed, or one operator's word, or operators disagree about it. */
 export class EncryptionKeyError extends BaseError {
   override name = 'EncryptionKeyError'
 }

@@ -2,11 +2,11 @@ import { type Address, encodeFunctionData, type Hash, parseAbi } from 'viem'
 import { getChainId, simulateContract, writeContract } from 'viem/actions'
 import { syncRouterV2Abi as abi } from '../abis.js'
 import { type ChainOrId, chainIdOf } from '../bundle.js'
-import type { MaxTipsOption } from '../caps.js'
+import { type MaxTipsOption, senderOf } from '../caps.js'
 import { BundleFormError } from '../errors.js'
 import { checkCallOptions } from '../input.js'
 import { syncRouterV2Address as router } from './router.js'
-import { type RollupWallet, senderOf } from './transactions.js'
+import type { RollupWallet } from './transactions.js'
 
 const multicall = '0xcA11bde05977b3631167028862bE2a173976CA11'
 const multicallAbi = /* @__PURE__ */ parseAbi(['function aggregate3Value((address, bool, uint256, bytes)[]) payable'])

@@ -3,7 +3,7 @@ import { type Account, type Address, type Chain, type Client, concat, type Hash,
 import { getChainId, getCode, readContract, sendTransaction, signAuthorization, writeContract } from 'viem/actions'
 import { syncIntentsAbi, syncRouterAbi } from '../abis.js'
 import { type ChainOrId, chainIdOf } from '../bundle.js'
-import { checkTips, type MaxTipsOption, maxTipsOf } from '../caps.js'
+import { type MaxTipsOption, senderOf } from '../caps.js'
 import { BundleFormError } from '../errors.js'
 import { checkCallOptions, onlyKnown } from '../input.js'
 import type { Intent } from '../types.js'
@@ -13,27 +13,14 @@ import { type RouterOption, routerOf, syncAccountAddress, syncIntentsAddress, ve
 /** A wallet client of a rollup that has an account. */
 export type RollupWallet = Client<Transport, Chain | undefined, Account>
 
-/** The wallet's chain and account. A local account then refuses tips above `maxTips`, where another has its user look at them. */
-export function senderOf({ chain = null, account }: { chain: Chain | null | undefined; account: Account }, option: MaxTipsOption) {
-  const maxTips = maxTipsOf(option)
-  if (account.type !== 'local') return { chain, account }
-  const signTransaction: typeof account.signTransaction = async (transaction, options) => {
-    checkTips((transaction.gas ?? 0n) * (transaction.maxPriorityFeePerGas ?? transaction.gasPrice ?? 0n), maxTips)
-    return account.signTransaction(transaction, options)
-  }
-  return { chain, account: { ...account, signTransaction } as Account }
-}
-
 /** The second router and SyncIntents have these functions as the first router does. */
 function at(contract: 'router' | 'verifier', parameters: RouterOption, ...known: string[]) {
   checkCallOptions('The request', parameters, ['version', ...known])
   return { address: routerOf(parameters)[contract], abi: syncRouterAbi }
 }
 
-type Writing = RouterOption & MaxTipsOption
-
 /** {@link at} for a transaction. */
-async function writeAt(contract: 'router' | 'verifier', wallet: RollupWallet, parameters: Writing, ...known: string[]) {
+async function writeAt(contract: 'router' | 'verifier', wallet: RollupWallet, parameters: RouterOption & MaxTipsOption, ...known: string[]) {
   const target = at(contract, parameters, 'maxTips', ...known)
   await requireCode(wallet, target.address, versionOf(parameters))
   return { ...target, ...senderOf(wallet, parameters) }
@@ -51,7 +38,7 @@ export async function getRouterDeposit(client: Client, parameters: { address: Ad
   return readContract(client, { address, abi, functionName: 'deposits', args: [parameters.address] })
 }
 
-type DepositParameters = { value: bigint; to?: Address | undefined } & Writing
+type DepositParameters = { value: bigint; to?: Address | undefined } & RouterOption & MaxTipsOption
 
 /** Adds to the deposit from which intents pay fees, and at the first router send value. It is the wallet's own, or that of `to`. */
 export async function depositToRouter(wallet: RollupWallet, parameters: DepositParameters): Promise<Hash> {
@@ -68,20 +55,20 @@ export async function withdrawFromRouter(wallet: RollupWallet, parameters: Depos
 }
 
 /** Deploys on the wallet's chain the proxy of another chain's account, at `proxyOf(chainId, address)`. */
-export async function makeProxy(wallet: RollupWallet, parameters: { chainId: ChainOrId; address: Address } & Writing): Promise<Hash> {
+export async function makeProxy(wallet: RollupWallet, parameters: { chainId: ChainOrId; address: Address } & RouterOption & MaxTipsOption): Promise<Hash> {
   const args = [BigInt(chainIdOf(parameters.chainId)), parameters.address] as const
   const router = await writeAt('router', wallet, parameters, 'chainId', 'address', 'errors')
   return writeContract(wallet, { ...router, functionName: 'makeProxy', args })
 }
 
 /** Uses up a nonce on the home chain, so that not even a dishonest operator can execute an intent with it. It also takes the intent. */
-export async function cancelIntentNonce(wallet: RollupWallet, parameters: { nonce: bigint } & Writing): Promise<Hash> {
+export async function cancelIntentNonce(wallet: RollupWallet, parameters: { nonce: bigint } & RouterOption & MaxTipsOption): Promise<Hash> {
   const known = 'calls' in parameters ? Object.keys(parameters) : ['nonce']
   const contract = await writeAt('verifier', wallet, parameters, ...known)
   return writeContract(wallet, { ...contract, functionName: 'cancel', args: [parameters.nonce] })
 }
 
-export type ActAsProxyParameters = Writing & {
+export type ActAsProxyParameters = RouterOption & MaxTipsOption & {
   /** The home chain of the user whose proxy acts. */
   homeChainId: ChainOrId
   to: Address
