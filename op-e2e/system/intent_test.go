@@ -135,7 +135,7 @@ func losingTrade(s *scenario, desk *devnet.FlashDesk, u signer) {
 	require.NoError(s.t, err)
 	out, code := s.cli(string(file), "intent", "simulate", "--rpc", s.SharedSequencerURL())
 	require.Equal(s.t, commands.ExitFailed, code)
-	require.Contains(s.t, out, "chain 902: CALL "+intent.TokenBridge.Hex())
+	require.Contains(s.t, out, "chain 902: CALL TokenBridge relayERC20")
 	require.Contains(s.t, out, "chain 901: reverted: FlashTrader: too little profit")
 
 	st := s.awaitBundle(s.sendIntent(in))
