@@ -76,6 +76,10 @@ func TestLook(t *testing.T) {
 		})
 		look(enginetest.GenesisTime+1, 1, false, true, true)
 		find(engine.Found{Raw: txs[0], Block: 1}, engine.Found{Raw: txs[1]}, engine.Found{Raw: txs[2]})
+		wait.Until(t, func() bool { // a mirror of the pool may have the first for a moment longer
+			left, err := r.e.PoolBefore(ctxFor(t), who, 9)
+			return err == nil && len(left) == 2
+		})
 		before(9, txs[1:]...)
 
 		none, err := r.e.Look(ctxFor(t), nil)
