@@ -19,7 +19,16 @@ func (r *record) wasPublic(item int) bool {
 	if IsWalletTx(r.entry.Bundle) {
 		return false
 	}
-	return slices.Contains(r.public, uint64(item)) || item == 0 && r.entry.followsItem()
+	return slices.Contains(r.public, uint64(item)) || item == 0 && r.entry.followsStranger()
+}
+
+// followsStranger says that the bundle gives a rebate for another account's transaction, which no mempool here need have had yet.
+func (e *Entry) followsStranger() bool {
+	if !e.followsItem() {
+		return false
+	}
+	senders := e.withSenders().Senders
+	return !slices.Contains(senders[1:], senders[0])
 }
 
 // hasLost says that a chain's block of the bundle's last execution was replaced.
