@@ -120,10 +120,8 @@ func refusalIn(err error) (*gethrpc.JsonError, bool) {
 		return errors.AsType[*gethrpc.JsonError](err)
 	}
 	var body struct{ Error *gethrpc.JsonError }
-	if json.Unmarshal(withStatus.Body, &body) != nil {
-		return nil, false
-	}
-	return body.Error, body.Error != nil
+	isJSON := json.Unmarshal(withStatus.Body, &body) == nil
+	return body.Error, isJSON && body.Error != nil
 }
 
 // persist runs a try, and repeats it while its fault may pass.
