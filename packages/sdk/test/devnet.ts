@@ -6,12 +6,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
-import { syncRouterAddress } from '@op-shared-sequencer/sdk'
-import { type Account, concat, createWalletClient, type Hex, http, publicActions, zeroHash } from 'viem'
 import { pace, until } from './server.js'
 
-const repository = fileURLToPath(new URL('../../../', import.meta.url))
-const deploymentProxy = '0x4e59b44847b379578588920cA78FbF26c0B4956C'
+export const repository = fileURLToPath(new URL('../../../', import.meta.url))
 
 /** What the devnet writes to endpoints.json, as far as it is used here. */
 export type Endpoints = {
@@ -21,18 +18,6 @@ export type Endpoints = {
 }
 
 export type Devnet = { endpoints: Endpoints; file: string; fund(address: string, ether: string): Promise<unknown>; output(): string; stop(): Promise<void> }
-
-/** Devnets have only the second router. This deploys the first where it is missing. */
-export async function deployFirstRouter({ chains }: Endpoints, account: Account): Promise<void> {
-  const { bytecode } = JSON.parse(readFileSync(join(repository, 'build/contracts/forge-artifacts/SyncRouter.sol/SyncRouter.json'), 'utf8'))
-  const deploy = async ({ rpc }: { rpc: string }) => {
-    const wallet = createWalletClient({ account, transport: http(rpc), pollingInterval: 100 }).extend(publicActions)
-    if (await wallet.getCode({ address: syncRouterAddress })) return
-    const hash = await wallet.sendTransaction({ chain: null, to: deploymentProxy, data: concat([zeroHash, bytecode.object as Hex]) })
-    await wallet.waitForTransactionReceipt({ hash, checkReplacement: false })
-  }
-  await Promise.all(Object.values(chains).map(deploy))
-}
 
 export async function startDevnet(...flags: string[]): Promise<Devnet> {
   const binary = join(repository, 'bin', 'devnet')

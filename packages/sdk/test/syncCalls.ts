@@ -18,7 +18,8 @@ import {
 } from '@op-shared-sequencer/sdk'
 import { createClient, createWalletClient, encodeFunctionData, type Hash, http, parseEther, publicActions } from 'viem'
 import { generatePrivateKey, privateKeyToAccount } from 'viem/accounts'
-import { type Devnet, deployFirstRouter } from './devnet.js'
+import type { Devnet } from './devnet.js'
+import { deployFirstRouter } from './firstRouter.js'
 
 const [A, B] = [901, 902]
 const version = 1
