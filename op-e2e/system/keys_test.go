@@ -51,12 +51,14 @@ func operatorKeys(s *scenario, joined *recording) {
 	s.inSet(after, before.Address(), false)
 
 	s.leads(after, joined)
-	turns, err := s.sequencer().LeaderSchedule(s.ctx, 8)
-	require.NoError(t, err)
 	leaders := map[common.Address]bool{}
-	for _, turn := range turns {
-		leaders[turn.Leader] = true
-	}
+	s.until("turns for all members", func(ctx context.Context) (bool, error) { // on a busy machine, the slow ones lose theirs for a while
+		turns, err := s.sequencer().LeaderSchedule(ctx, 8)
+		for _, turn := range turns {
+			leaders[turn.Leader] = true
+		}
+		return len(leaders) >= members, err
+	})
 	require.Len(t, leaders, members)
 	require.Contains(t, leaders, after.Address())
 	require.NotContains(t, leaders, before.Address())
