@@ -69,6 +69,7 @@ export class Chains {
 
   /** Makes an account with 10 ether on both chains. */
   async newUser(): Promise<User> {
+    await Promise.all([this.#indexed(A), this.#indexed(B)])
     const mnemonic = generateMnemonic(english)
     const key = viem.toHex(mnemonicToAccount(mnemonic).getHdKey().privateKey!)
     const account = privateKeyToAccount(key)
@@ -79,6 +80,12 @@ export class Chains {
     }
     await Promise.all([fund(A), fund(B)])
     return { account, key, mnemonic }
+  }
+
+  /** A new client refuses to look for receipts until it has indexed a block. */
+  async #indexed(chainId: number): Promise<void> {
+    const ask = () => this.on(chainId).request({ method: 'eth_getTransactionReceipt', params: [viem.zeroHash] } as never)
+    await until(() => ask().then(() => true, () => false))
   }
 
   /** Runs a program, and requires these statements of it, to the wei. The program need not wait for its transactions. */
