@@ -290,6 +290,7 @@ func TestNoCompletionOfALeadersOwnHalf(t *testing.T) {
 			item(w.a(), enginefake.Tx(accounts[0], chainA, 0)), item(w.b(), enginefake.Tx(accounts[1], chainB, 0)),
 		}}, common.Address{}, accounts[1])
 		unmarked := b.Items[0].Transaction
+		forgetful := w.pool.Snapshot()
 		hash, err := w.pool.Add(b)
 		require.NoError(t, err)
 		s.slot(0)
@@ -300,10 +301,14 @@ func TestNoCompletionOfALeadersOwnHalf(t *testing.T) {
 
 		dropped := bundlepool.BundleResult{Failed: &bundlepool.Failure{Item: -1, Reason: "the leader has other plans"}}
 		require.NoError(t, w.pool.Done(hash, bundlepool.Outcome{Kind: bundlepool.Fail, Result: dropped}))
+		alone := &sequence.Bundle{Expiry: w.now() + 20, Items: b.Items[:1]}
+		_, err = w.pool.Add(alone)
+		require.ErrorIs(t, err, bundlepool.ErrUndone, "an honest leader")
 		for w.a().head().Number < at-1 {
 			s.slot(0)
 		}
-		w.bundle(w.now()+20, b.Items[0])
+		require.NoError(t, w.pool.Restore(forgetful))
+		w.bundle(w.now()+20, alone.Items...)
 		s.slot(0)
 		require.Equal(t, at, w.a().includes(unmarked))
 
