@@ -69,7 +69,7 @@ func (s *Session) IncludeAll(ctx context.Context, b Batch) (Batched, error) {
 			break
 		}
 		if named.From != (common.Address{}) {
-			types.Sender(namedSender{s.env.signer, named.From}, tx) // the transaction caches the answer
+			nameSender(s.env.signer, tx, named.From)
 		}
 		res, err := s.include(ctx, tx)
 		if err != nil {

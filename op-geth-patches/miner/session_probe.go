@@ -297,18 +297,9 @@ func (s *Session) standIn(call ProbeCall) (*types.Transaction, error) {
 		}
 	}
 	tx := types.NewTx(data)
-	types.Sender(namedSender{s.env.signer, call.From}, tx) // the transaction caches the answer
+	nameSender(s.env.signer, tx, call.From)
 	return tx, nil
 }
-
-// namedSender is a signer that knows the sender, and whose answer every other signer accepts.
-type namedSender struct {
-	types.Signer
-	from common.Address
-}
-
-func (n namedSender) Sender(*types.Transaction) (common.Address, error) { return n.from, nil }
-func (n namedSender) Equal(types.Signer) bool                           { return true }
 
 // probeRun watches one run of a probe for the call that stops it.
 type probeRun struct {

@@ -84,7 +84,7 @@ func (miner *Miner) NewTrial(t Trial) (*TrialRun, error) {
 	if r.Tx.Type() > types.SetCodeTxType || r.Tx.Type() == types.BlobTxType {
 		return nil, types.ErrTxTypeNotSupported
 	}
-	types.Sender(namedSender{types.LatestSigner(miner.chainConfig), t.From}, r.Tx) // the transaction caches the answer
+	nameSender(types.LatestSigner(miner.chainConfig), r.Tx, t.From)
 	if !t.Unsigned {
 		pending, queued := miner.txpool.ContentFrom(t.From)
 		r.Pooled = slices.Concat(pending, queued)

@@ -6,11 +6,13 @@
 package recovered
 
 import (
+	"errors"
 	"math/big"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/lru"
 	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/crypto"
 )
 
 // capacity covers the transactions of several full blocks.
@@ -71,22 +73,29 @@ func Recall(tx *types.Transaction) {
 }
 
 // Give has types.Sender return a sender for this copy of a transaction, unless it has one already. Nothing is checked or remembered.
+// A signer that would refuse the transaction for its chain or its type still does, so no verdict depends on what this process has seen.
 func Give(chain *big.Int, tx *types.Transaction, from common.Address) {
-	_, _ = types.Sender(&given{chain, from}, tx) // the transaction keeps it
+	_, _ = types.Sender(&given{chain, tx, from}, tx) // the transaction keeps it
 }
 
-// given is a types.Signer that does not recover the sender. It stands for all signers of its chain.
+// given is a types.Signer that does not recover the sender. It stands for the signers of its chain that take the transaction's type.
 type given struct {
 	chain  *big.Int
+	tx     *types.Transaction
 	sender common.Address
 }
 
 func (s *given) Sender(*types.Transaction) (common.Address, error) { return s.sender, nil }
 func (s *given) ChainID() *big.Int                                 { return s.chain }
 
+var blankSignature = make([]byte, crypto.SignatureLength)
+
 func (s *given) Equal(other types.Signer) bool {
-	chain := other.ChainID()
-	return chain != nil && chain.Cmp(s.chain) == 0
+	if chain := other.ChainID(); chain == nil || chain.Cmp(s.chain) != 0 {
+		return false
+	}
+	_, _, _, err := other.SignatureValues(s.tx, blankSignature) // the cheap way to ask for the type
+	return !errors.Is(err, types.ErrTxTypeNotSupported)
 }
 
 func (s *given) SignatureValues(*types.Transaction, []byte) (r, v, w *big.Int, err error) {

@@ -8,6 +8,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/crypto"
+	"github.com/holiman/uint256"
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags"
@@ -81,4 +82,24 @@ func TestAnotherCopyGetsTheSender(t *testing.T) {
 		require.NoError(t, err)
 	}
 	require.Equal(t, from, recalled(), "a gateway's plain transactions have pushed it out")
+}
+
+func TestEachForksSignerKeepsItsVerdict(t *testing.T) {
+	latest, chain := types.NewPragueSigner(home), uint256.MustFromBig(home)
+	signers := []types.Signer{
+		types.HomesteadSigner{}, types.NewEIP155Signer(home), types.NewEIP2930Signer(home), types.NewLondonSigner(home),
+		types.NewIsthmusSigner(home), latest, types.NewIsthmusSigner(other),
+	}
+	for _, data := range []types.TxData{
+		&types.LegacyTx{}, &types.AccessListTx{ChainID: home}, &types.DynamicFeeTx{ChainID: home}, &types.BlobTx{ChainID: chain}, &types.SetCodeTx{ChainID: chain},
+	} {
+		raw, from := signed(t, latest, data)
+		for i, signer := range signers {
+			want, wantErr := types.Sender(signer, decode(t, raw))
+			known := decode(t, raw)
+			Give(home, known, from)
+			got, err := types.Sender(signer, known)
+			require.Equal(t, []any{want, wantErr}, []any{got, err}, "%T, signer %d", data, i)
+		}
+	}
 }
