@@ -43,6 +43,11 @@ func turnedAway(f *Frame, router common.Address) bool {
 	return f.To == router && f.Error != "" && bytes.Equal(f.Output, notInExecution)
 }
 
+// callsFunctionOfNoCode says whether a call has a selector, and has succeeded without running anything.
+func callsFunctionOfNoCode(f *Frame) bool {
+	return len(f.Input) >= 4 && f.GasUsed == 0 && f.Error == ""
+}
+
 // expectsNoCode says whether a call may well go to an address without code: it is a signal or a line for the console, or our
 // contracts ask what an account or a token is.
 func expectsNoCode(f *Frame) bool {
@@ -60,7 +65,7 @@ func warnings(items []Item) (out []string) {
 		case turnedAway(f, intent.RouterV2):
 			what = "a contract uses the second router, which needs an intent of version 2 or an item with sync"
 		// A proxy's address is a hash, so it cannot be told from any other without code.
-		case f.GasUsed == 0 && f.Error == "" && len(f.Input) >= 4 && !expectsNoCode(f):
+		case callsFunctionOfNoCode(f) && !expectsNoCode(f):
 			what = fmt.Sprintf("%s calls %s at %s, which has no code, so nothing happens: if that is a proxy, deploy it with Sync.at or makeProxy", f.From, f.Input[:4], f.To)
 		default:
 			continue

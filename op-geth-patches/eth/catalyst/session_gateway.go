@@ -61,7 +61,8 @@ func (api *SessionAPI) PoolOffer(ctx context.Context, t miner.Trial, submit bool
 	if err != nil {
 		return nil, err
 	}
-	if !submit || t.Unsigned || !tried.Clear() || len(run.Logs) > 0 {
+	staysClear := tried.Clear() && len(run.Logs) == 0
+	if !submit || t.Unsigned || !staysClear {
 		return &PoolOffered{Tried: tried, Pooled: listPooled(run.Pooled), Forwards: api.eth.Forwards(), Logs: run.Logs}, nil
 	}
 	_, err = ethapi.SubmitTransaction(ctx, api.eth.APIBackend, run.Tx)
