@@ -1,7 +1,7 @@
 package service
 
 import (
-	"maps"
+	"slices"
 
 	"github.com/ethereum/go-ethereum/log"
 
@@ -11,18 +11,21 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
 // withAgreedBlocksOnly returns copies of the nodes' configurations, in which the chains of a set have none of the
 // features by which upstream takes blocks from elsewhere. They are switched off, not refused, so that the flags of a
 // replica still start an operator. Package chains closes gossip and admin_postUnsafePayload.
-func withAgreedBlocksOnly(nodes map[eth.ChainID]*opnodeconfig.Config, s *config.SharedSequencer, l log.Logger) map[eth.ChainID]*opnodeconfig.Config {
+func withAgreedBlocksOnly(nodes nodeConfigs, s *config.SharedSequencer, l log.Logger) nodeConfigs {
 	if s.Rotation == config.Solo {
 		return nodes
 	}
-	out := maps.Clone(nodes)
-	for _, id := range s.Chains {
-		c := *nodes[id.ID()]
+	return changed(nodes, func(id eth.ChainID, c *opnodeconfig.Config) {
+		inSet := slices.ContainsFunc(s.Chains, func(own sequence.ChainID) bool { return own.ID() == id })
+		if !inSet {
+			return
+		}
 		ignored := func(flag string) {
 			l.Warn("Flag has no effect: a chain of a set takes blocks only from the agreement and from L1", "chain", id, "flag", flag)
 		}
@@ -40,7 +43,5 @@ func withAgreedBlocksOnly(nodes map[eth.ChainID]*opnodeconfig.Config, s *config.
 			ignored(opnodeflags.ExperimentalOPStackAPI.Name)
 			c.ExperimentalOPStackAPI = false
 		}
-		out[id.ID()] = &c
-	}
-	return out
+	})
 }
