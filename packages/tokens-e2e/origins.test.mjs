@@ -1,6 +1,6 @@
 // Runs the manual's swap.test.mjs on two local origins that stand in for live chains. Each has a market, and is the market's chain once.
 import assert from 'node:assert/strict'
-import { execFile, spawn } from 'node:child_process'
+import { execFile, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -75,21 +75,34 @@ async function withMarket(url) {
   return { client: createPublicClient({ transport: http(url) }), variables }
 }
 
-async function runExample(app, market) {
+function environment(app, market) {
   const { NODE_TEST_CONTEXT, ...inherited } = process.env // with that, a test file reports to this runner only
-  const env = {
+  return {
     ...inherited,
     ...market.variables,
     APP_ORIGIN: app.variables.MARKET_ORIGIN,
     SHAREDSEQ_DEV: resolve('../../bin/sharedseq-dev'),
     XDG_CACHE_HOME: join(dir, 'cache'),
   }
-  const running = promisify(execFile)(process.execPath, ['--test', '--test-reporter=tap', 'swap.test.mjs'], { env })
+}
+
+async function runExample(app, market) {
+  const running = promisify(execFile)(process.execPath, ['--test', '--test-reporter=tap', 'swap.test.mjs'], { env: environment(app, market) })
   const { stdout } = await running.catch((error) => assert.fail(`${error.message}\n${error.stdout}`))
   assert.match(stdout, /^# pass 2$/m)
   const { USDC, HOLDER } = market.variables
   const held = await market.client.readContract({ address: USDC, abi: erc20Abi, functionName: 'balanceOf', args: [HOLDER] })
   assert.equal(held, 5_000_000_000n, 'the fork has changed its origin')
+}
+
+/** The example of v0.1.6 deploys a wrapper's bytecode itself. viem refuses that before it calls anything of ours. */
+async function runReleasedExample(t, app, market) {
+  const [, commit] = readFileSync('../../ops/releases', 'utf8').match(/^v0\.1\.6 (\w+)/m)
+  const shown = spawnSync('git', ['show', `${commit}:./swap.test.mjs`], { encoding: 'utf8' })
+  if (shown.status !== 0) return t.skip('v0.1.6 is not in this clone: git fetch --unshallow')
+  const running = promisify(execFile)(process.execPath, ['--input-type=module', '--eval', shown.stdout], { env: environment(app, market) })
+  await assert.rejects(running, ({ stdout, stderr }) => (stdout + stderr).includes('AbiConstructorNotFoundError'))
+  assert.match(readFileSync('../../CHANGELOG.md', 'utf8'), /`AbiConstructorNotFoundError`: call the factory's `deploy`/)
 }
 
 test('the example swaps between forks of a devnet and an anvil', async (t) => {
@@ -103,4 +116,5 @@ test('the example swaps between forks of a devnet and an anvil', async (t) => {
 
   await t.test('with Uniswap on the devnet', () => runExample(anvil, devnet))
   await t.test('with Uniswap on the anvil', () => runExample(devnet, anvil))
+  await t.test("that of v0.1.6 ends with the error that the changelog's step quotes", (t) => runReleasedExample(t, devnet, anvil))
 })
