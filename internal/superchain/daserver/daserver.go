@@ -4,6 +4,8 @@ package daserver
 import (
 	"context"
 	"errors"
+	"fmt"
+	"net/http"
 	"net/url"
 	"strconv"
 	"time"
@@ -15,6 +17,10 @@ import (
 // Timeout bounds a request. With upstream's default, one that is never answered stops derivation, or the batcher, for good.
 const Timeout = time.Minute
 
+// dispersalTimeout bounds a put at a server that makes the commitment, and so first waits for its DA layer. A batcher that gave
+// up earlier would pay for each batch again and again, and post none. EigenDA's proxy waits longest, 30 minutes by default.
+const dispersalTimeout = 35 * time.Minute
+
 // Setting is a flag of upstream's, without its dashes, and its value.
 type Setting struct{ Flag, Value string }
 
@@ -25,10 +31,14 @@ func ForNode(server string) []Setting {
 
 // ForBatcher returns the flags of a chain's op-batcher.
 func ForBatcher(server string, chain *rollup.AltDAConfig) []Setting {
+	put := Timeout
+	if MakesCommitments(chain) {
+		put = dispersalTimeout
+	}
 	return []Setting{
 		{altda.EnabledFlagName, "true"},
 		{altda.DaServerAddressFlagName, server},
-		{altda.PutTimeoutFlagName, Timeout.String()},
+		{altda.PutTimeoutFlagName, put.String()},
 		{altda.DaServiceFlagName, strconv.FormatBool(MakesCommitments(chain))},
 	}
 }
@@ -44,17 +54,36 @@ func IsURL(server string) bool {
 	return err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Host != ""
 }
 
-// Ask reads a commitment that nobody has made, as derivation would. It returns nil if the server says that it has none such.
-func Ask(ctx context.Context, server string) error {
-	_, err := altda.NewDAClient(server, false, false).GetInput(ctx, altda.NewKeccak256Commitment(nil))
-	if errors.Is(err, altda.ErrNotFound) {
-		return nil
-	}
-	if err == nil {
-		return errors.New("it has an answer for a commitment that does not exist")
-	}
+// Ask reads a Keccak commitment that nobody has made. It returns nil if the answer is that of a healthy server of the chain.
+//
+// Each DA layer has its own form of generic commitments, so none could be made up that every server takes.
+func Ask(ctx context.Context, server string, chain *rollup.AltDAConfig) error {
+	status, err := get(ctx, fmt.Sprintf("%s/get/0x%x", server, altda.NewKeccak256Commitment(nil).Encode()))
 	if u, ok := errors.AsType[*url.Error](err); ok {
 		return u.Err // the URL may contain credentials
 	}
-	return err
+	// Celestia's, EigenDA's and Avail's servers answer so to a commitment that is not of their form.
+	refusesForm := status == http.StatusBadRequest || status == http.StatusInternalServerError
+	switch {
+	case err != nil:
+		return err
+	case status == http.StatusNotFound, refusesForm && MakesCommitments(chain):
+		return nil
+	case status == http.StatusOK:
+		return errors.New("it has an answer for a commitment that does not exist")
+	}
+	return fmt.Errorf("HTTP status %d", status)
+}
+
+func get(ctx context.Context, address string) (status int, _ error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
+	if err != nil {
+		return 0, err
+	}
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return 0, err
+	}
+	defer response.Body.Close()
+	return response.StatusCode, nil
 }

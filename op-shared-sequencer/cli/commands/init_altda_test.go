@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -57,5 +58,9 @@ func TestInitAltDA(t *testing.T) {
 	require.NoError(t, err)
 	save(t, from, "rollup-7560.json", "\ufeff"+string(text))
 	again("--from", from).ok(t)
-	require.Equal(t, "true", settings("op-batcher-7560.env")["OP_BATCHER_ALTDA_DA_SERVICE"])
+	batcher := settings("op-batcher-7560.env")
+	require.Equal(t, "true", batcher["OP_BATCHER_ALTDA_DA_SERVICE"])
+	put, err := time.ParseDuration(batcher["OP_BATCHER_ALTDA_PUT_TIMEOUT"])
+	require.NoError(t, err)
+	require.Greater(t, put, 30*time.Minute, "for which EigenDA's proxy waits for its DA layer")
 }

@@ -17,11 +17,11 @@ func (c *checker) daServers(ctx context.Context, cfg *config.Config) {
 			continue
 		}
 		asking, cancel := context.WithTimeout(ctx, c.opts.Timeout)
-		err := daserver.Ask(asking, n.AltDA.DAServerURL)
+		err := daserver.Ask(asking, n.AltDA.DAServerURL, n.Rollup.AltDAConfig)
 		cancel()
 		if err != nil {
 			// Only a warning: the protocol leaves open how a server refuses a commitment of another type.
-			c.warn("chain %d: its DA server does not answer as upstream's does (%s): no block becomes safe unless op-node can read from it", id, err)
+			c.warn("chain %d: its DA server does not answer as a healthy one does (%s): no block becomes safe unless op-node can read from it", id, err)
 			continue
 		}
 		c.unchecked("chain %d: whether its DA server, which answers, has this chain's batches: see that the safe head in status advances", id)
