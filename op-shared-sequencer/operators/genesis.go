@@ -28,6 +28,8 @@ type Genesis struct {
 	Chains    []sequence.ChainID `json:"chains"`
 	// Params are zero for a set that begins at protocol version 1.
 	Params protocol.Params `json:"parameters,omitzero"`
+	// Chosen names the parameters that may differ from those of the solo operator whose chains the set takes over. ID omits it.
+	Chosen []string `json:"chosenParameters,omitempty"`
 }
 
 // LoadGenesis reads and checks a genesis file.
@@ -61,6 +63,7 @@ func DecodeGenesis(data []byte) (*Genesis, error) {
 		} `json:"operators"`
 		Chains []input.Number  `json:"chains"`
 		Params protocol.Params `json:"parameters"`
+		Chosen []string `json:"chosenParameters"`
 	}
 	text, err := input.Text(data)
 	if err == nil {
@@ -72,7 +75,7 @@ func DecodeGenesis(data []byte) (*Genesis, error) {
 	if file.Params.SyncChains, err = protocol.ParseChainList(file.Params.SyncChains); err != nil {
 		return nil, fmt.Errorf("%w genesis: parameters: %s: %w", ErrMalformed, protocol.SyncChains, err)
 	}
-	g := &Genesis{Set: file.Set, Time: file.Time, Params: file.Params}
+	g := &Genesis{Set: file.Set, Time: file.Time, Params: file.Params, Chosen: file.Chosen}
 	for _, o := range file.Operators {
 		g.Operators = append(g.Operators, Operator{o.Name, common.Address(o.Address), o.ConsensusKey, uint64(o.Power)})
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/card"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -29,9 +30,10 @@ var (
 func (a *app) genesisCommand() *cli.Command {
 	return &cli.Command{
 		Name: "genesis", Usage: "write the genesis file of a set, with its operators and chains. All operators use the same file",
-		ArgsUsage:   "[<name>=]<card>[,<power>]...",
-		Description: "Each argument is a card that init wrote. The name is that of the file (alice.json) or of its directory (alice/card.json), and the power is 1, unless they are given.",
-		Flags:       flagSet(outFlag, setFlag, entryFlag, entryChains, timeFlag, paramFlag), Action: a.makeGenesis,
+		ArgsUsage: "[<name>=]<card>[,<power>]...",
+		Description: "Each argument is a card that init wrote. The name is that of the file (alice.json) or of its directory (alice/card.json), and the power is 1, unless they are given. " +
+			"The parameters are those on the card of init --hand-over, or the defaults, unless --param sets them.",
+		Flags: flagSet(outFlag, setFlag, entryFlag, entryChains, timeFlag, paramFlag), Action: a.makeGenesis,
 	}
 }
 
@@ -44,23 +46,36 @@ func (a *app) makeGenesis(c *cli.Context) error {
 	if t := c.Timestamp(timeFlag.Name); t != nil {
 		g.Time = t.UTC()
 	}
-	if g.Params, err = genesisParams(c.StringSlice(paramFlag.Name)); err != nil {
-		return usageError("--%s: %w", paramFlag.Name, err)
-	}
+	var first *card.Card // of the solo operator whose chains the set takes over
 	byEndpoint := map[string]string{}
 	for _, arg := range cards {
-		o, at, err := operatorOfCard(arg)
+		o, read, err := operatorOfCard(arg)
 		if errors.Is(err, errNoOperator) { // so that all cards can be in one directory
 			continue
 		}
 		if err != nil {
 			return usageError("%w", err)
 		}
+		if read.Gossip != nil {
+			if first != nil {
+				return usageError("the cards of %s and %s both have init --hand-over: a set takes over from one operator", first.Address, read.Address)
+			}
+			first = read
+		}
+		at := read.Endpoint()
 		if other, ok := byEndpoint[at]; ok {
 			return usageError("%s and %s both listen at %s: expected one card for each operator, and init --port-offset for those on one machine", other, arg, at)
 		}
 		byEndpoint[at] = arg
 		g.Operators = append(g.Operators, *o)
+	}
+	base, assignments := protocol.Default(), c.StringSlice(paramFlag.Name)
+	if first != nil {
+		base = cmp.Or(first.Params, base) // the card of an earlier release has none
+		g.Chosen = assignedNames(assignments)
+	}
+	if g.Params, err = genesisParams(base, assignments); err != nil {
+		return usageError("--%s: %w", paramFlag.Name, err)
 	}
 	// The library splits values at commas, so an operator has three of them.
 	for parts := range slices.Chunk(c.StringSlice(entryFlag.Name), 3) {
@@ -101,19 +116,19 @@ var errNoOperator = errors.New("it is the card of a follower or a sentry")
 
 var cardArg = regexp.MustCompile(`(?s)^(?:([^=/]+)=)?(.*?)(?:,([^,/.]*))?$`)
 
-// operatorOfCard reads [<name>=]<card>[,<power>]. It also returns where the operator listens.
-func operatorOfCard(arg string) (*operators.Operator, string, error) {
+// operatorOfCard reads [<name>=]<card>[,<power>]. It also returns the card.
+func operatorOfCard(arg string) (*operators.Operator, *card.Card, error) {
 	m := cardArg.FindStringSubmatch(arg)
 	path, err := filepath.Abs(m[2])
 	if err != nil {
-		return nil, "", err
+		return nil, nil, err
 	}
 	c, err := card.Read(path)
 	if err != nil {
-		return nil, "", err
+		return nil, nil, err
 	}
 	if !c.IsOperator() && c.ConsensusKey == (operators.ConsensusKey{}) {
-		return nil, "", fmt.Errorf("%s: %w", arg, errNoOperator)
+		return nil, nil, fmt.Errorf("%s: %w", arg, errNoOperator)
 	}
 	name := strings.TrimSuffix(filepath.Base(path), filepath.Ext(path))
 	if filepath.Base(path) == card.File {
@@ -121,9 +136,9 @@ func operatorOfCard(arg string) (*operators.Operator, string, error) {
 	}
 	o, err := newOperator(cmp.Or(m[1], name), c.Address.Hex(), c.ConsensusKey.String(), cmp.Or(m[3], "1"))
 	if err != nil {
-		return nil, "", fmt.Errorf("%s: %w (the full form is <name>=<card>,<power>)", arg, err)
+		return nil, nil, fmt.Errorf("%s: %w (the full form is <name>=<card>,<power>)", arg, err)
 	}
-	return o, c.Endpoint(), nil
+	return o, c, nil
 }
 
 // parseOperator reads <name>=<address>, <consensus key> and <power>.

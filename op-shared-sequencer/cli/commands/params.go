@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/urfave/cli/v2"
@@ -23,8 +24,8 @@ var (
 )
 
 // genesisParams returns the parameters of a new set.
-func genesisParams(assignments []string) (protocol.Params, error) {
-	p, err := protocol.Default().With(assignments...)
+func genesisParams(base protocol.Params, assignments []string) (protocol.Params, error) {
+	p, err := base.With(assignments...)
 	switch {
 	case err != nil:
 		return p, err
@@ -32,6 +33,17 @@ func genesisParams(assignments []string) (protocol.Params, error) {
 		return protocol.Params{}, nil
 	}
 	return p, p.Check()
+}
+
+// assignedNames returns the parameters that assignments set, ascending.
+func assignedNames(assignments []string) (names []string) {
+	for _, a := range assignments {
+		if name, _, ok := strings.Cut(strings.TrimSpace(a), "="); ok { // else it continues a list of chains
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 // namedChains returns the chains that parameters name, each with such a parameter.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net"
-	"strconv"
 	"time"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
@@ -107,7 +106,7 @@ func reachable(host string) string {
 func (c *checker) askOwnNode(ctx context.Context, s *config.SharedSequencer) (others []peer, inForce protocol.Settings, runs bool) {
 	ctx, cancel := context.WithTimeout(ctx, c.opts.Timeout)
 	defer cancel()
-	node, err := client.Dial(ctx, "http://"+net.JoinHostPort(reachable(s.RPC.ListenAddr), strconv.Itoa(s.RPC.ListenPort)))
+	node, err := dialOwnNode(ctx, s)
 	if err != nil {
 		return nil, nil, false
 	}

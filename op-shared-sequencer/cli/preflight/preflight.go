@@ -160,6 +160,7 @@ func (c *checker) read(cc *cli.Context, chains []uint64) error {
 			cfg.SharedSequencer.DataDir = filepath.Join(dataDir, "shared-sequencer")
 		}
 		c.findStandby(&cfg.SharedSequencer)
+		c.keptParameters(cc, &cfg.SharedSequencer)
 		c.agreement(cc, &cfg.SharedSequencer)
 		c.follower(cfg)
 		c.secrets(cc)

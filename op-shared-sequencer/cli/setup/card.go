@@ -64,7 +64,7 @@ func (r *run) addMember() error {
 	}
 	r.card = &card.Card{Address: address, ConsensusKey: keys.ConsensusKey}
 	r.card.Peer = keys.NodeID + "@" + net.JoinHostPort(r.Set.Host, r.consensusPort())
-	if err := inOrder(r.addEnodes, r.addGossip); err != nil {
+	if err := inOrder(r.addEnodes, r.addGossip, r.addParams); err != nil {
 		return err
 	}
 	if r.hidden() {

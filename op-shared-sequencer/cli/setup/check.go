@@ -32,7 +32,10 @@ func (r *run) check(ctx context.Context) error {
 			names = append(names, trial.config(name), f.from)
 		}
 	}
-	args := r.nodeArgs()
+	args, ignored := r.nodeArgs()
+	for _, variable := range ignored {
+		r.warn("%s has %s, which op-node ignores", r.config(nodeFile), variable)
+	}
 	inTrial := strings.NewReplacer(moved...)
 	for i, arg := range args {
 		args[i] = strings.TrimSuffix(inTrial.Replace(arg+","), ",")
@@ -57,8 +60,8 @@ func (r *run) check(ctx context.Context) error {
 	return nil
 }
 
-// nodeArgs are op-node's settings as flags, with the operator's edits.
-func (r *run) nodeArgs() (args []string) {
+// nodeArgs are op-node's settings as flags, with the operator's edits, and the variables that seem meant for it but are no flags.
+func (r *run) nodeArgs() (args, ignored []string) {
 	left := maps.Clone(r.files[nodeFile].env)
 	for _, name := range slices.Sorted(maps.Keys(r.nodeFlags)) {
 		f := r.nodeFlags[name]
@@ -72,8 +75,8 @@ func (r *run) nodeArgs() (args []string) {
 	}
 	for _, variable := range slices.Sorted(maps.Keys(left)) {
 		if strings.HasPrefix(variable, "OP_") {
-			r.warn("%s has %s, which op-node ignores", r.config(nodeFile), variable)
+			ignored = append(ignored, variable)
 		}
 	}
-	return args
+	return args, ignored
 }

@@ -14,8 +14,10 @@ import (
 	"github.com/ethereum/go-ethereum/crypto"
 	p2pcrypto "github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/urfave/cli/v2"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/handover"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/envfile"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/card"
@@ -128,6 +130,29 @@ func (r *run) addGossip() error {
 			return fmt.Errorf("--hand-over: chain %d: %w: expected the key that op-node makes at its first start with gossip", c.ID, err)
 		}
 		r.card.Gossip[c.ID] = fmt.Sprintf("/%s/%s/tcp/%s/p2p/%s", protocol, r.Set.Host, port, id)
+	}
+	return nil
+}
+
+// addParams puts this operator's parameters on the card, as op-node reads them from its settings.
+func (r *run) addParams() error {
+	if !r.Set.HandOver {
+		return nil
+	}
+	var ids []uint64
+	for _, c := range r.Chains {
+		ids = append(ids, c.ID)
+	}
+	read := func(c *cli.Context) (err error) {
+		if r.card.Params, err = config.SoloParams(c); err != nil {
+			return err
+		}
+		return r.card.Params.Check()
+	}
+	node := &cli.App{Flags: flags.ForApp(ids), Action: read, Writer: io.Discard, ErrWriter: io.Discard, ExitErrHandler: func(*cli.Context, error) {}}
+	args, _ := r.nodeArgs()
+	if err := node.Run(append([]string{"op-node"}, args...)); err != nil {
+		return fmt.Errorf("--hand-over: the parameters in %s: %w", r.config(nodeFile), err)
 	}
 	return nil
 }

@@ -54,13 +54,16 @@ Next:
 
 // paramFlags are those of genesis that give a new set what this operator has asked for.
 func (r *run) paramFlags() (text string) {
+	if r.Set.HandOver { // the card has them
+		return ""
+	}
 	if r.Encrypted {
 		text += " --param bundles.encrypted=true"
 	}
 	if r.SyncChains != "" {
 		text += " --param sync-chains=" + r.SyncChains
 	}
-	for _, usual := range protocol.Default().Ordering().Settings() { // from the settings with which it has sequenced so far
+	for _, usual := range protocol.Default().Ordering().Settings() { // from the operator's edits
 		if value := r.nodeValue("shared-sequencer." + usual.Name); value != "" && value != usual.Value {
 			text += " --param " + usual.Name + "=" + envfile.Quote(value)
 		}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 )
 
 // File is the name under which init writes a card.
@@ -31,6 +32,8 @@ type Card struct {
 	// Gossip is set for a solo operator whose chains the set will take over: by chain, where replicas get its blocks.
 	// An earlier init could not make a node stand by for that, so it is right that it refuses this card.
 	Gossip map[uint64]string `json:"gossip,omitempty"`
+	// Params are that operator's too. The set begins with them.
+	Params protocol.Params `json:"parameters,omitzero"`
 }
 
 // Behind says how an operator is reached that only its sentries see.
@@ -104,6 +107,11 @@ func decode(data []byte) (*Card, error) {
 	for _, address := range c.Gossip {
 		if !gossipForm.MatchString(address) {
 			return nil, fmt.Errorf("%q is not /dns/<host>/tcp/<port>/p2p/<peer ID>", address)
+		}
+	}
+	if c.Params != (protocol.Params{}) {
+		if err := c.Params.Check(); err != nil {
+			return nil, fmt.Errorf("parameters: %w", err)
 		}
 	}
 	return c, nil
