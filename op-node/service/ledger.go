@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 
 	"github.com/ethereum/go-ethereum/log"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/handover"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/contradiction"
@@ -64,19 +64,11 @@ func (r *records) checkSolo() error {
 	if r.cfg.Rotation != config.Solo || r.cfg.LeaveSet {
 		return nil
 	}
-	votes, err := r.ledger.Agreement()
-	if err != nil {
-		return fmt.Errorf("reading the newest slot of the ledger: %w", err)
-	}
-	inSet := len(votes) > 0
-	if _, _, ok := r.ledger.Last(); !ok { // a corrupt ledger is moved away
-		_, err := os.Stat(filepath.Join(config.ConsensusDir(r.cfg.DataDir), "data", "blockstore.db"))
-		inSet = err == nil
-	}
+	inSet, err := handover.InSet(r.ledger, config.ConsensusDir(r.cfg.DataDir))
 	if !inSet {
-		return nil
+		return err
 	}
-	return fmt.Errorf("%s has the data of a set, and the rotation %s would fork its chains: start with --%s %s, or, if all operators have stopped for good, once with --%s",
+	return fmt.Errorf("%s has the data of a set, and the rotation %s would fork its chains: start with --%s %s, or once with --%s after the steps of \"Back to one operator\" in docs/adopting.md",
 		r.cfg.DataDir, config.Solo, flags.Rotation.Name, config.CometBFT, flags.LeaveSet.Name)
 }
 

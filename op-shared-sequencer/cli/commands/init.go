@@ -42,7 +42,7 @@ func (a *app) initCommand() *cli.Command {
 			&cli.BoolFlag{Name: "no-challenger", Usage: "No op-challenger or op-dispute-mon will ask this node, so it needs no history of safe heads."},
 			&cli.BoolFlag{Name: "encrypted-bundles", Usage: "Accept encrypted bundles as a solo operator. A set goes by its parameter bundles.encrypted: init adds that to the genesis command that it prints, and a running set changes it with operators propose params."},
 			&cli.StringFlag{Name: protocol.SyncChains, Usage: "Chains whose contracts may call each other synchronously, as 901,902. A set agrees on them."},
-			&cli.StringFlag{Name: "host", Usage: "Name or IP address at which other operators reach this one. Without it, or if it is empty, the operator sequences alone."},
+			&cli.StringFlag{Name: "host", Usage: "Name or IP address at which other operators reach this one. Without it, a new operator sequences alone. An empty one takes an operator out of its set."},
 			&cli.BoolFlag{Name: "hand-over", Usage: "With --host, at a solo operator that runs: the new set takes its chains over. Nodes that are given its card stand by until then."},
 			&cli.BoolFlag{Name: "take-over", Usage: "With --operators: fail unless one of the cards is that of init --hand-over. Without that card, the node would not stand by."},
 			&cli.BoolFlag{Name: "follower", Usage: "Set up a chain owner's follower instead of an operator. It needs your chain's p2p-<chain>.key in --from."},
@@ -90,6 +90,7 @@ func (a *app) initOperator(c *cli.Context) error {
 	}
 	plan.Layout = layout
 	plan.Force = c.Bool("force")
+	plan.Alone = asksToBeAlone(c)
 	plan.Amend = amend
 	plan.TLS = c.StringSlice("tls")
 	plan.BatcherAllow = c.StringSlice("batcher-allow")
@@ -172,16 +173,19 @@ func recallFlags(c *cli.Context) (bool, error) {
 
 // isReplaced says whether a flag of the last run contradicts one that is given now.
 func isReplaced(c *cli.Context, name string) bool {
-	alone := c.IsSet("host") && c.String("host") == "" && !c.IsSet("behind")
 	switch name {
 	case "host":
 		return c.IsSet("behind")
 	case "behind":
 		return c.IsSet("host")
 	case "operators", "hand-over":
-		return alone
+		return asksToBeAlone(c)
 	}
 	return false
+}
+
+func asksToBeAlone(c *cli.Context) bool {
+	return c.IsSet("host") && c.String("host") == "" && !c.IsSet("behind")
 }
 
 // asker asks for lines on the terminal. It is nil if there is none.

@@ -48,14 +48,13 @@ func TestInitHandOver(t *testing.T) {
 	again(first, "--hand-over").fails(t, ExitUsage, "expected --host")
 	again(first, "--host", "localhost", "--hand-over").fails(t, ExitFailed, "no ledger of a solo operator")
 	sequencedAlone(t, first)
-	require.Contains(t, again(first, "--host", "localhost").ok(t), "add --hand-over")
-	require.NotContains(t, content(t, first, card.File), "gossip", "as earlier releases wrote it")
+	again(first, "--host", "localhost").fails(t, ExitFailed, "add --hand-over")
 
 	solo := content(t, first, "op-node.env")
 	enode := "enode://4f355bdcb7cc0af728ef3cceb9615d90684bb5b2ca5f859ab0f0b704075871aa385b6b1b8ead809ca67454d9683fcf2ba03456d6fe2c4abe2b07f0fbdbb2f1c1@127.0.0.1:30400"
 	again(first, "--engine-enode", "130=enode://none").fails(t, ExitUsage, "is not enode://")
 	again(first, "--engine-enode", "10="+enode).fails(t, ExitUsage, "expected --engine too")
-	require.Contains(t, again(first, "--hand-over", "--engine-enode", "130="+enode).ok(t), "init --force --dir")
+	require.Contains(t, again(first, "--host", "localhost", "--hand-over", "--engine-enode", "130="+enode).ok(t), "init --force --dir")
 	require.Equal(t, solo, content(t, first, "op-node.env"))
 	handedOut, err := card.Read(write(t, content(t, first, card.File)))
 	require.NoError(t, err)

@@ -51,6 +51,20 @@ func (c *checker) keptParameters(cc *cli.Context, s *config.SharedSequencer) {
 	}
 }
 
+// setsParameters finds those that a set's users would lose, or gain, when one of its operators goes on alone.
+func (c *checker) setsParameters(s *config.SharedSequencer) {
+	set := c.agreedSet(s)
+	if set == nil || !set.Params().Agreed() {
+		return
+	}
+	agreed, alone := parameterValues(set.Params()), parameterValues(s.Params(protocol.Highest()))
+	for _, name := range []string{protocol.SyncChains, "bundles.encrypted", "subblocks-per-slot", "refunds", "order", "bundles.order", "bundles.share"} {
+		if agreed[name] != alone[name] {
+			c.warn("the set has agreed on %s=%s, and alone this operator goes by its flags: set --shared-sequencer.%[1]s=%[2]s to keep that", name, agreed[name])
+		}
+	}
+}
+
 func parameterValues(p protocol.Params) map[string]string {
 	return slices.Concat(p.Settings(), p.Ordering().Settings()).Map()
 }

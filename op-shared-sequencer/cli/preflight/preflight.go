@@ -161,6 +161,7 @@ func (c *checker) read(cc *cli.Context, chains []uint64) error {
 		}
 		c.findStandby(&cfg.SharedSequencer)
 		c.keptParameters(cc, &cfg.SharedSequencer)
+		c.soloData(&cfg.SharedSequencer)
 		c.agreement(cc, &cfg.SharedSequencer)
 		c.follower(cfg)
 		c.secrets(cc)

@@ -19,7 +19,6 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/handover"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/envfile"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/card"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/keyfile"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
@@ -61,20 +60,13 @@ func (r *run) findFirst() error {
 		return errors.New("--take-over: no card is that of the operator that sequences now: expected the one that its init --hand-over writes")
 	case first != nil && (r.hidden() || r.isSentry()):
 		return errors.New("a sentry cannot stand by for a hand-over: add sentries after it, with the card that init --force then writes at the first operator")
-	case first == nil && past == handover.SequencedAlone && !r.Set.HandOver:
-		r.warn("this operator has sequenced alone: add --hand-over if the set is to continue its chains, or the others may fork them")
 	}
 	r.first = first
-	return nil
+	return r.checkJoining(past, first != nil)
 }
 
-// dataInUse is keysInUse().dir by the settings on the disk, as this run's depend on what is there.
-func (r *run) dataInUse() string {
-	onDisk := *r
-	env, _ := envfile.Read(r.config(nodeFile)) // a new node has none, and addNode reports a damaged file
-	onDisk.files = files{nodeFile: {env: env}}
-	return onDisk.keysInUse().dir
-}
+// dataInUse is the shared sequencer's directory by the settings on the disk.
+func (r *run) dataInUse() string { return r.onDisk().keysInUse().dir }
 
 func (r *run) past() (handover.Past, error) {
 	var set common.Hash
@@ -83,10 +75,10 @@ func (r *run) past() (handover.Past, error) {
 	}
 	past, err := handover.Dir(r.dataInUse()).Past(set)
 	asked := r.Set.HandOver || slices.ContainsFunc(r.peers, func(c *card.Card) bool { return c.Gossip != nil })
-	if err != nil && asked {
-		return 0, err
+	if err != nil && (asked || !r.wasInSet()) {
+		return 0, fmt.Errorf("whether this node has sequenced alone is unknown: %w", err)
 	}
-	return past, nil // without a hand-over, a damaged ledger is op-node's to report
+	return past, nil // a node that stays in its set moves nowhere, so a damaged ledger is op-node's to report
 }
 
 // standsBy says whether the node is a replica of the first operator until the hand-over.
@@ -182,6 +174,7 @@ Next: leave op-node running. Once all other nodes stand by, these commands check
   %s hand-over%s >handover.json   # then send this file to every node
   %[1]s take-over%[2]s - <handover.json
 Then restart op-node, and the clients that init has set up.
+If op-node restarts before the hand-over, it sequences only once other operators with over a third of the power stand by.
 `, program, r.dirFlag())
 		return
 	}

@@ -11,10 +11,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/card"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/keyfile"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
 )
 
 // Plan is what an operator has asked for.
@@ -24,6 +22,7 @@ type Plan struct {
 	From       string  // directory with the chains' files
 	Chains     []Chain // their order gives them their ports
 	Set        *Set    // nil: the operator is alone
+	Alone      bool    // it has asked for that by name, and so may leave a set
 	Force      bool    // change existing settings; the operator's edits stay
 	Amend      bool    // files and cards that are not given are those of the last run
 
@@ -89,7 +88,7 @@ func Run(ctx context.Context, p Plan, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	if err := inOrder(r.findReth, r.readForwarding, r.addForwardCA, r.readSigners, r.readChains, r.readDAServers, r.readSet, r.readSentries, r.findFirst, r.addCertificate, r.addNode, r.addRole); err != nil {
+	if err := inOrder(r.findReth, r.readForwarding, r.addForwardCA, r.readSigners, r.readChains, r.readDAServers, r.readSet, r.readSentries, r.findFirst, r.addCertificate, r.addNode, r.checkLeaving, r.addRole); err != nil {
 		return err
 	}
 	if p.exchanging() {
@@ -145,9 +144,6 @@ func (r *run) addRole() error {
 	}
 	if r.Set != nil {
 		return r.addMember()
-	}
-	if dir := r.keysInUse().dir; !r.Force && exists(cometbft.VoteKeyPath(config.ConsensusDir(dir))) {
-		return fmt.Errorf("%s has the keys of an operator among several, who would leave their chains by sequencing alone: expected --host, or --force", dir)
 	}
 	return inOrder(r.addEngines, r.noteEnodes)
 }
