@@ -23,8 +23,8 @@
 //     reported undone (reconcile.go, rewind.go; bundlepool/blocks.go).
 //   - Derivation misses a reorg: a chain that stands still for two block times compares its head's origin with L1, and resets its
 //     driver (orphaned.go).
-//   - An L1 reorg affects cross-safe blocks: the verifier drops all affected results at once. A chain that resets holds its safe
-//     head until the results were compared with L1 (op-node/patches, interop/l1_reorg.go).
+//   - Cross-safe blocks change, after an L1 reorg or an expired Alt-DA challenge: the verifier drops all affected results at once. A chain
+//     that resets holds its safe head until the results were compared with L1 (op-node/patches, interop/void.go).
 //   - L1 contradicts agreed blocks: the chain follows L1, and operators report the split bundles. A bundle becomes safe only on
 //     the newest agreed block's branch (contradicted.go, confirm.go).
 //   - A block is invalidated: op-supernode stops the virtual nodes, rewinds, and replaces it. Nothing is built below the denied

@@ -60,6 +60,11 @@ func AcrossGaps(ctx context.Context) context.Context {
 	return context.WithValue(ctx, acrossGapsKey{}, true)
 }
 
+// OutsideGaps undoes AcrossGaps.
+func OutsideGaps(ctx context.Context) context.Context {
+	return context.WithValue(ctx, acrossGapsKey{}, nil)
+}
+
 // refuseGap is called with the lock.
 func (d *SafeDB) refuseGap(ctx context.Context, block uint64) error {
 	if ctx.Value(acrossGapsKey{}) != nil {

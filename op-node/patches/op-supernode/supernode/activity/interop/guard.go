@@ -113,7 +113,7 @@ func (i *Interop) Faults() (faults []Fault) {
 	return faults
 }
 
-// beginAgainAt is called when an L1 reorg takes back the first result, which empties the indexes. Upstream halts then if they have
+// beginAgainAt is called when the first result is taken back, which empties the indexes. Upstream halts then if they have
 // older logs, which it tells by a first result after the activation. Receipts answer for those, so this returns the activation.
 func (i *Interop) beginAgainAt(first uint64) uint64 {
 	i.verificationStartTimestamp = first // a restart may have set it to the end of the results
