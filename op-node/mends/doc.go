@@ -16,6 +16,8 @@
 //   - BatchStage skips a span batch if the engine does not answer during its check (mended).
 //   - Span batches are accepted that Lagoon's rules refuse (mended).
 //   - Answers over WebSocket have a limit that receipts of a block can exceed (mended).
+//   - The verifier keeps its results when safe blocks change without an L1 reorg (mended).
+//   - With Alt-DA, a node that syncs or resets can forget an expired challenge (mended).
 //   - The verifier's results and logs grow for ever (mended).
 //   - A cycle of messages has the blocks replaced that it only depends on (mended).
 package mends
