@@ -62,8 +62,7 @@ func TestHandOver(t *testing.T) {
 	s.must("op-shared-sequencer hand-over --dir op0 --abandon")
 	for _, node := range []string{"op1", "op2", "op3"} {
 		s.passes(node, abandoned)
-		s.must("op-shared-sequencer take-over --dir " + node + " abandoned.json")
-		s.eventually("op-shared-sequencer status --dir " + node + " 2>&1 | grep 'has gone on after block'")
+		require.Contains(t, s.fails("op-shared-sequencer take-over --dir "+node+" abandoned.json"), "is void")
 	}
 	require.Contains(t, s.fails("op-shared-sequencer take-over --dir op0 abandoned.json"), "has not stopped after these blocks")
 
@@ -71,13 +70,14 @@ func TestHandOver(t *testing.T) {
 	last := s.handOver("handover.json")
 	stopped := time.Now()
 	s.must("op-shared-sequencer take-over --dir op1 handover.json")
+	s.eventually("! op-shared-sequencer status --dir op1 2>&1 | grep 'stands by'")
 	require.Regexp(t, "Back to one operator|may have the hand-over", s.fails("op-shared-sequencer hand-over --dir op0 --abandon")) // op1 may be restarting
 	s.must("for node in op0 op2 follower; do op-shared-sequencer take-over --dir $node - <handover.json; done")
 	s.passes("op1", last)
 	t.Log("the chains paused for", time.Since(stopped).Round(100*time.Millisecond))
 
 	s.passes("op3", s.heads("op1"))
-	require.Contains(t, s.fails("op-shared-sequencer status --dir op3"), "stands by", "the abandoned hand-over is of no use")
+	require.Contains(t, s.fails("op-shared-sequencer status --dir op3"), "stands by")
 	s.must("op-shared-sequencer take-over --dir op3 handover.json")
 	s.stop("batcher")
 	s.startAs("batcher", "devnet batcher --dir follower")

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,9 +31,7 @@ import (
 var errTakenOver = errors.New("this node has taken the chains over")
 
 // askTime bounds a look at the clients and the peers.
-const askTime = 2 * time.Second
-
-var errNoHandover = errors.New("it has no hand-over yet: run op-shared-sequencer take-over with the first operator's")
+const askTime = 3 * time.Second
 
 // standby is op-node before its set has taken the chains over. Package handover explains the steps.
 type standby struct {
@@ -42,18 +39,26 @@ type standby struct {
 
 	log      log.Logger
 	set      config.SharedSequencer // the settings with which it will join
-	first    bool
+	past     handover.Past
 	dir      handover.Dir
 	identity handover.Identity
 	clients  handover.Clients
 	greeting handover.Greeting // what never changes
 	exit     context.CancelCauseFunc
 
-	ports   []*listen.Server
-	end     context.CancelFunc
-	running sync.WaitGroup
-	awaited atomic.Pointer[error]             // why it has not joined
-	reached atomic.Pointer[handover.Handover] // with which it may
+	ports    []*listen.Server
+	end      context.CancelFunc
+	running  sync.WaitGroup
+	awaited  atomic.Pointer[error] // why it has not joined
+	decision handover.Standby
+}
+
+func (s *standby) node() handover.Node {
+	a := &s.set.Agreement
+	return handover.Node{
+		Dir: s.dir, Past: s.past, Set: a.Operators, First: a.TakeOverFrom, Follower: a.Follower,
+		Caller: s.identity, Peers: a.AllPeers, Timeout: askTime,
+	}
 }
 
 // newNode makes the service of a configuration, or what stands by for it.
@@ -70,16 +75,20 @@ func newNode(l log.Logger, cfg *config.Config, opts service.Options, exit contex
 	if past == handover.Joined {
 		return service.New(l, cfg, opts)
 	}
-	s := &standby{log: l, set: set, dir: dir, clients: handover.Clients{}, exit: exit, end: func() {}}
+	s := &standby{log: l, set: set, past: past, dir: dir, clients: handover.Clients{}, exit: exit, end: func() {}}
 	for id, e := range set.Engines {
 		s.clients[id] = upgrades.Endpoint{URL: e.URL, JWT: (*[32]byte)(&e.JWT)}
 	}
 	if err := s.introduce(cfg, opts.Version); err != nil {
 		return nil, err
 	}
-	// The ledger counts too: with the settings alone, a first operator that had lost its disk would fork the set's chains.
-	s.first = s.identity.NodeID() == set.Agreement.TakeOverFrom && past == handover.SequencedAlone
-	s.Lifecycle, err = service.New(l, beforeSet(cfg, s.first), opts)
+	sequences := s.node().Sequences()
+	if sequences {
+		if opts.Permit, err = handover.NewPermit(s.node(), s.greeting.Operator); err != nil {
+			return nil, fmt.Errorf("--%s: %w", flags.TakeOverFrom.Name, err)
+		}
+	}
+	s.Lifecycle, err = service.New(l, beforeSet(cfg, sequences), opts)
 	return s, err
 }
 
@@ -140,14 +149,14 @@ func (s *standby) Start(ctx context.Context) error {
 	if err := s.Lifecycle.Start(ctx); err != nil {
 		return err
 	}
-	s.log.Info("Standing by until the set takes the chains over", "sequences", s.first)
+	s.log.Info("Standing by until the set takes the chains over", "first", s.node().Sequences())
 	s.running.Go(func() { s.watch(running) })
 	return nil
 }
 
 // holdPorts opens those that a replica does not use, so that they are free at the switch.
 func (s *standby) holdPorts() error {
-	if s.first {
+	if s.node().Sequences() {
 		return nil
 	}
 	admin := config.RPC{ListenAddr: s.set.Admin.ListenAddr, ListenPort: s.set.Admin.ListenPort}
@@ -177,27 +186,26 @@ func (s *standby) explain(w http.ResponseWriter, r *http.Request) {
 	http.Error(w, text, code)
 }
 
-func (s *standby) greet(ctx context.Context, caller string) handover.Greeting {
+func (s *standby) greet(ctx context.Context, q handover.Question) handover.Greeting {
 	peers, err := s.set.Agreement.Admitted()
 	if err != nil {
 		return handover.Greeting{Problem: "its list of peers cannot be read"}
 	}
 	isCaller := func(entry string) bool {
 		_, peer := cometbft.CutRole(entry)
-		return strings.HasPrefix(peer, caller)
+		return strings.HasPrefix(peer, q.Caller)
 	}
-	if caller != s.identity.NodeID() && !slices.ContainsFunc(peers, isCaller) {
-		return handover.Greeting{Problem: fmt.Sprintf("node %s is not among its peers", caller)}
+	if q.Caller != s.identity.NodeID() && !slices.ContainsFunc(peers, isCaller) {
+		return handover.Greeting{Problem: fmt.Sprintf("node %s is not among its peers", q.Caller)}
 	}
-	heads, headsErr := s.clients.Heads(ctx)
-	received, receivedErr := s.dir.Received()
-	if err := cmp.Or(headsErr, receivedErr); err != nil {
+	g := s.greeting
+	if g.Heads, err = s.clients.Heads(ctx); err == nil {
+		g, err = s.decision.Answer(s.node(), q, g)
+	}
+	if err != nil {
 		s.log.Warn("A peer's check of this node has failed", "err", err)
 		return handover.Greeting{Problem: "one of its clients, or its disk, has failed"}
 	}
-	g := s.greeting
-	g.Heads = heads
-	g.Received = received != nil
 	return g
 }
 
@@ -208,45 +216,26 @@ func (s *standby) watch(ctx context.Context) {
 		switch {
 		case err == nil:
 			return
-		case errors.Is(err, errNoHandover):
+		case errors.Is(err, handover.ErrNoHandover):
 			continue
 		}
 		if before := *s.awaited.Swap(&err); before.Error() != err.Error() {
 			s.log.Warn("This node cannot join the set yet", "reason", err)
 		}
-		if errors.Is(err, handover.ErrOutdated) { // each such try dials all peers
-			_ = clock.SystemClock.SleepCtx(ctx, time.Second)
+		if errors.Is(err, handover.ErrNoPeerJoined) {
+			_ = clock.SystemClock.SleepCtx(ctx, handover.AskInterval)
 		}
 	}
 }
 
 // join ends the process, so that the next one is a part of the set. Otherwise it says what the node waits for.
 func (s *standby) join(ctx context.Context) error {
-	h, err := s.dir.Received()
-	if h == nil {
-		return cmp.Or(err, errNoHandover)
-	}
-	a := &s.set.Agreement
-	if err := h.Check(a.Operators); err != nil {
-		return fmt.Errorf("its hand-over does not fit: %w", err)
-	}
 	ctx, cancel := context.WithTimeout(ctx, askTime)
 	defer cancel()
-	var replies []handover.Reply
-	err = s.clients.Awaited(ctx, h, func() bool {
-		peers, _ := a.AllPeers() // without them, no peer is known to run the set
-		replies = s.identity.Ask(ctx, a.Operators, peers)
-		return handover.SetRuns(replies)
-	})
-	mayRunSet := func(r handover.Reply) bool { return r.Err != nil && !strings.HasPrefix(r.Peer, a.TakeOverFrom) }
-	if errors.Is(err, handover.ErrOutdated) && !slices.ContainsFunc(replies, mayRunSet) {
-		return errors.Join(err, s.dir.Discard()) // or the node would join with it once a later hand-over has started the set
-	}
-	if err != nil {
+	if err := s.decision.Join(ctx, s.node(), s.clients); err != nil {
 		return err
 	}
-	s.log.Info("The chains are at the first operator's last blocks: joining the set")
-	s.reached.Store(h)
+	s.log.Info("The chains have reached the first operator's last blocks: joining the set")
 	s.exit(errTakenOver)
 	return nil
 }
@@ -258,7 +247,7 @@ func (s *standby) Stop(ctx context.Context) error {
 	for _, server := range s.ports {
 		server.Stop(ctx)
 	}
-	h := s.reached.Load()
+	h := s.decision.Joins()
 	if h == nil {
 		return err
 	}

@@ -57,13 +57,15 @@ const (
 	Certificate Kind = "certificate"
 	// Verifier: the verifier of messages has found one of its stores damaged, or cannot go on.
 	Verifier Kind = "verifier"
+	// HandOver: a solo operator with the settings of a set does not sequence until its peers have answered.
+	HandOver Kind = "hand_over"
 )
 
 // Kinds are all there are. Each has an alert.
 func Kinds() []Kind {
 	return []Kind{
 		Disk, L1, SecondClient, Behind, Upgrade, External, Registry, Signing, Endpoint, Beacon, Derivation, Relay, Relayer, Origins, Clock, SlowChain, Signer,
-		ChainAhead, Gateway, Certificate, Verifier,
+		ChainAhead, Gateway, Certificate, Verifier, HandOver,
 	}
 }
 

@@ -418,6 +418,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: its verifier of messages has a damaged store, or cannot go on ({{ $labels.what }})"
           runbook_url: docs/runbook.md#verifierintrouble
+      - alert: WaitingForSet
+        expr: op_shared_sequencer_trouble{kind="hand_over"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: it makes no blocks, as its set may have taken the chains over"
+          runbook_url: docs/runbook.md#waitingforset
       - alert: GatewayDown
         expr: op_shared_sequencer_trouble{kind="gateway"} == 1
         for: 1m

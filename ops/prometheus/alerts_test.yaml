@@ -806,6 +806,19 @@ tests:
             exp_annotations:
               summary: 'a:7300: its verifier of messages has a damaged store, or cannot go on (index 901)'
               runbook_url: docs/runbook.md#verifierintrouble
+  - name: WaitingForSet
+    interval: 15s
+    input_series:
+      - {series: 'op_shared_sequencer_trouble{instance="a:7300", job="op-node", kind="hand_over"}', values: '_x40 1x60'}
+    alert_rule_test:
+      - {eval_time: 10m30s, alertname: WaitingForSet, exp_alerts: []}
+      - eval_time: 13m
+        alertname: WaitingForSet
+        exp_alerts:
+          - exp_labels: {severity: "critical", instance: "a:7300", job: "op-node", kind: "hand_over"}
+            exp_annotations:
+              summary: 'a:7300: it makes no blocks, as its set may have taken the chains over'
+              runbook_url: docs/runbook.md#waitingforset
   - name: GatewayDown
     interval: 15s
     input_series:

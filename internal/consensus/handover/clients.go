@@ -81,30 +81,44 @@ func (c Clients) Position(ctx context.Context, chain sequence.ChainID, b Block) 
 	return Beyond, nil
 }
 
-// ErrOutdated is among the errors of Awaited.
-var ErrOutdated = errors.New("and no peer runs the set, so the first operator may have abandoned this hand-over: run take-over again, with its newest")
+// ErrNoPeerJoined is among the errors of Awaited and Standby.Join.
+var ErrNoPeerJoined = errors.New("and no peer has joined the set")
 
 // Awaited says why a node with these clients may not join the set yet. It returns nil if it may.
 //
-// Later blocks are the set's if a peer runs it already. Otherwise the first operator may have abandoned this hand-over.
-func (c Clients) Awaited(ctx context.Context, h *Handover, setRuns func() bool) error {
-	var later error
+// A chain that has gone on, after the last block or on L1 in its place, is the set's if a peer has joined.
+// Otherwise the first operator may have made those blocks, after an override.
+func (c Clients) Awaited(ctx context.Context, h *Handover, peerHasJoined func() bool) error {
+	var goneOn string
 	for _, chain := range h.Blocks.Chains() {
 		last := h.Blocks[chain]
 		at, err := c.Position(ctx, chain, last)
-		switch {
-		case err != nil:
+		if err != nil {
 			return err
-		case at == Before:
-			return fmt.Errorf("chain %s: block %d has not arrived yet, by gossip or in a batch", chain, last.Number)
-		case at == Apart:
-			return fmt.Errorf("chain %s: its client has another block %d than %s: after a reorg of L1, the first operator runs hand-over --abandon --force, and hands over again", chain, last.Number, last.Hash)
-		case at == Beyond:
-			later = fmt.Errorf("chain %s has gone on after block %d, %w", chain, last.Number, ErrOutdated)
+		}
+		switch at {
+		case Before:
+			return fmt.Errorf("chain %s: block %d has not arrived yet, by gossip or in a batch. If a reorg of L1 has removed it, %s", chain, last.Number, handOverAgain)
+		case Beyond:
+			goneOn = fmt.Sprintf("chain %s has gone on after block %d", chain, last.Number)
+		case Apart:
+			if err := c.checkReplaced(ctx, chain, last); err != nil {
+				return err
+			}
+			goneOn = fmt.Sprintf("chain %s has another block %d on L1", chain, last.Number)
 		}
 	}
-	if later != nil && !setRuns() {
-		return later
+	if goneOn != "" && !peerHasJoined() {
+		return fmt.Errorf("%s, %w: %s", goneOn, ErrNoPeerJoined, handOverAgain)
 	}
 	return nil
+}
+
+// checkReplaced returns nil if the client has derived its block of that number from L1.
+func (c Clients) checkReplaced(ctx context.Context, chain sequence.ChainID, last Block) error {
+	safe, err := c.block(ctx, chain, "safe")
+	if err != nil || safe.Number >= last.Number {
+		return err
+	}
+	return fmt.Errorf("chain %s: its client has another block %d than %s, and waits until L1 has one of them", chain, last.Number, last.Hash)
 }

@@ -2,17 +2,14 @@ package handover
 
 import (
 	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/log"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/durable"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
 )
@@ -25,6 +22,8 @@ const (
 	lastFile     = "handover-last.json"     // by the node: its answer
 	receivedFile = "handover-received.json" // by the command: a Handover
 	begunFile    = "handover-begun.json"    // by the node: the Handover with which it has joined the set
+	idFile       = "handover-id.json"       // by the node: the ID of the only hand-over that is not void
+	overrideFile = "handover-override.json" // by the command: a Permit, which the node removes when it starts
 	ledgerDir    = "ledger"
 )
 
@@ -36,41 +35,6 @@ type request struct {
 type answer struct {
 	request
 	Blocks Blocks `json:"blocks"`
-}
-
-func (d Dir) path(name string) string { return filepath.Join(string(d), name) }
-
-// read returns nil if there is no such file.
-func read[T any](d Dir, name string) (*T, error) {
-	data, err := os.ReadFile(d.path(name))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	value := new(T)
-	if err := json.Unmarshal(data, value); err != nil {
-		return nil, fmt.Errorf("%s is damaged: %w", d.path(name), err)
-	}
-	return value, nil
-}
-
-func (d Dir) write(name string, value any) error {
-	data, err := json.Marshal(value)
-	if err != nil {
-		return err
-	}
-	return durable.Replace(durable.OS{}, d.path(name), append(data, '\n'))
-}
-
-func (d Dir) remove(names ...string) error {
-	for _, name := range names {
-		if err := os.Remove(d.path(name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-	}
-	return durable.OS{}.SyncDir(string(d))
 }
 
 // RequestStop asks a solo operator's node to begin no further slot.
@@ -104,8 +68,21 @@ func (d Dir) Receive(h *Handover) error { return d.write(receivedFile, h) }
 // Received is nil until then.
 func (d Dir) Received() (*Handover, error) { return read[Handover](d, receivedFile) }
 
-// Discard forgets a Handover that is out of date.
-func (d Dir) Discard() error { return d.remove(receivedFile) }
+type expectation struct {
+	ID string `json:"id"`
+}
+
+// drawID voids every hand-over so far.
+func (d Dir) drawID() error { return d.write(idFile, expectation{rand.Text()}) }
+
+// expectedID is empty until the first void.
+func (d Dir) expectedID() (string, error) {
+	expected, err := read[expectation](d, idFile)
+	if expected == nil {
+		return "", err
+	}
+	return expected.ID, nil
+}
 
 // Begin makes the node a part of the set, from its next start on. It must not have its ledger open.
 // A set begins with an empty ledger, so the node's own is kept under another name.
@@ -114,7 +91,7 @@ func (d Dir) Begin(h *Handover) error {
 	if err := os.Rename(d.path(ledgerDir), kept); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if err := (durable.OS{}).SyncDir(string(d)); err != nil {
+	if err := disk.SyncDir(string(d)); err != nil {
 		return err
 	}
 	return d.write(begunFile, h)
@@ -123,8 +100,14 @@ func (d Dir) Begin(h *Handover) error {
 // Leave forgets a completed switch, so that the node may sequence alone again.
 func (d Dir) Leave() error {
 	begun, err := read[Handover](d, begunFile)
-	if begun == nil {
+	if err != nil {
 		return err
+	}
+	if begun == nil { // it may have joined by a snapshot
+		votes, _, err := d.lastVotes()
+		if len(votes) == 0 {
+			return err
+		}
 	}
 	if err := d.remove(stopFile, lastFile, receivedFile); err != nil {
 		return err
@@ -153,29 +136,13 @@ func (d Dir) Past(set common.Hash) (Past, error) {
 	if begun != nil && begun.Set == set {
 		return Joined, nil
 	}
-	if _, err := os.Stat(d.path(ledgerDir)); errors.Is(err, fs.ErrNotExist) {
-		return Followed, nil
-	}
-	led, err := ledger.OpenReadOnly(d.path(ledgerDir), log.NewLogger(log.DiscardHandler()))
-	if errors.Is(err, ledger.ErrNotFound) {
-		return Followed, nil
-	}
-	if err != nil {
+	votes, some, err := d.lastVotes()
+	switch {
+	case err != nil:
 		return 0, err
-	}
-	defer led.Close()
-	return pastOf(led, set)
-}
-
-func pastOf(led *ledger.Ledger, set common.Hash) (Past, error) {
-	if _, _, some := led.Last(); !some {
+	case !some:
 		return Followed, nil
-	}
-	votes, err := led.Agreement()
-	if err != nil {
-		return 0, err
-	}
-	if len(votes) == 0 {
+	case len(votes) == 0:
 		return SequencedAlone, nil
 	}
 	agreement, err := cometbft.DecodeAgreement(votes)
@@ -186,4 +153,24 @@ func pastOf(led *ledger.Ledger, set common.Hash) (Past, error) {
 		return Joined, nil
 	}
 	return Followed, nil
+}
+
+// lastVotes returns the agreement on the ledger's newest slot, which is empty if the node made it alone, and whether it has a slot.
+func (d Dir) lastVotes() (votes []byte, some bool, err error) {
+	if _, err := os.Stat(d.path(ledgerDir)); errors.Is(err, fs.ErrNotExist) {
+		return nil, false, nil
+	}
+	led, err := ledger.OpenReadOnly(d.path(ledgerDir), log.NewLogger(log.DiscardHandler()))
+	if errors.Is(err, ledger.ErrNotFound) {
+		return nil, false, nil
+	}
+	if err != nil {
+		return nil, false, err
+	}
+	defer led.Close()
+	if _, _, some := led.Last(); !some {
+		return nil, false, nil
+	}
+	votes, err = led.Agreement()
+	return votes, true, err
 }

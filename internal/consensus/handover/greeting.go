@@ -22,9 +22,13 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 )
 
-// A node that stands by answers CometBFT's handshake, which proves both node keys, and hangs up. In place of a set's name, its
-// node info has standbyNetwork, and its moniker is the Greeting. So one question tells it from a node that runs the set.
-const standbyNetwork = "(stands by for a hand-over)"
+// A node that stands by answers CometBFT's handshake, which proves both node keys. In place of a set's name, its node info has
+// standbyNetwork, and its moniker is the Greeting. So one question tells it from a node that runs the set.
+// The caller then hangs up, or sends a node info with voidNetwork and gets a second Greeting.
+const (
+	standbyNetwork = "(stands by for a hand-over)"
+	voidNetwork    = "(asks to void every hand-over)"
+)
 
 const (
 	maxGreeting = 64 << 10
@@ -43,7 +47,17 @@ type Greeting struct {
 	ConsensusKey operators.ConsensusKey `json:"consensusKey,omitzero"`
 	Announcement []byte                 `json:"announcement"` // an encoded protocol.Announcement
 	Heads        Blocks                 `json:"heads"`
-	Received     bool                   `json:"received"` // it has a Handover
+	Received     bool                   `json:"received"` // it has a Handover; v0.1.6 abandons none without asking that
+
+	Voids bool   `json:"voids,omitempty"` // it can void, which v0.1.6 cannot
+	ID    string `json:"id,omitempty"`    // of the only hand-over that is not void
+	Joins bool   `json:"joins,omitempty"` // it has decided to join, and is about to restart
+}
+
+// Question is what a caller wants of a node that stands by.
+type Question struct {
+	Caller string // its node ID
+	Void   bool   // void every hand-over so far, before the answer
 }
 
 // Identity is a node's key for its consensus port.
@@ -68,8 +82,8 @@ func (i Identity) secure(ctx context.Context, c net.Conn) (net.Conn, string, err
 	return secret, string(p2p.PubKeyToID(secret.RemotePubKey())), nil
 }
 
-// Serve greets callers until ctx ends, and then closes the listener. greet gets the caller's node ID.
-func (i Identity) Serve(ctx context.Context, l net.Listener, greet func(ctx context.Context, caller string) Greeting) {
+// Serve greets callers until ctx ends, and then closes the listener.
+func (i Identity) Serve(ctx context.Context, l net.Listener, greet func(context.Context, Question) Greeting) {
 	l = netutil.LimitListener(l, maxCallers)
 	defer l.Close()
 	defer context.AfterFunc(ctx, func() { _ = l.Close() })()
@@ -85,14 +99,25 @@ func (i Identity) Serve(ctx context.Context, l net.Listener, greet func(ctx cont
 	}
 }
 
-func (i Identity) greet(ctx context.Context, c net.Conn, greet func(context.Context, string) Greeting) error {
+func (i Identity) greet(ctx context.Context, c net.Conn, greet func(context.Context, Question) Greeting) error {
 	ctx, hangUp := context.WithTimeout(ctx, greetTime)
 	defer hangUp()
 	c, caller, err := i.secure(ctx, c)
 	if err != nil {
 		return err
 	}
-	text, err := json.Marshal(greet(ctx, caller))
+	if err := i.send(c, greet(ctx, Question{Caller: caller})); err != nil {
+		return err
+	}
+	info, err := readInfo(c)
+	if err != nil || info.Network != voidNetwork {
+		return err
+	}
+	return i.send(c, greet(ctx, Question{Caller: caller, Void: true}))
+}
+
+func (i Identity) send(c net.Conn, g Greeting) error {
+	text, err := json.Marshal(g)
 	if err != nil {
 		return err
 	}
@@ -100,7 +125,13 @@ func (i Identity) greet(ctx context.Context, c net.Conn, greet func(context.Cont
 	return err
 }
 
-// Reply is a peer's answer to Ask. Exactly one of Greeting, RunsSet and Err is set.
+func readInfo(c net.Conn) (*p2pproto.DefaultNodeInfo, error) {
+	info := new(p2pproto.DefaultNodeInfo)
+	_, err := protoio.NewDelimitedReader(c, maxGreeting).ReadMsg(info)
+	return info, err
+}
+
+// Reply is a peer's answer to Ask or Void. Exactly one of Greeting, RunsSet and Err is set.
 type Reply struct {
 	Peer     string // <node ID>@<host>:<port>
 	Greeting *Greeting
@@ -110,11 +141,23 @@ type Reply struct {
 
 // Ask asks peers at once, each until ctx ends. The replies have their order.
 func (i Identity) Ask(ctx context.Context, set *operators.Genesis, peers []string) []Reply {
+	return i.askAll(ctx, set, peers, false)
+}
+
+// Void is Ask, and has the peers void every hand-over so far. Those whose reply has a Greeting have recorded that.
+func (i Identity) Void(ctx context.Context, set *operators.Genesis, peers []string) []Reply {
+	return i.askAll(ctx, set, peers, true)
+}
+
+func (i Identity) askAll(ctx context.Context, set *operators.Genesis, peers []string, void bool) []Reply {
 	replies := make([]Reply, len(peers))
 	var asking sync.WaitGroup
 	for n, peer := range peers {
 		asking.Go(func() {
-			replies[n] = i.ask(ctx, set, peer)
+			replies[n] = i.ask(ctx, set, peer, void)
+			if replies[n].Err != nil && ctx.Err() != nil {
+				replies[n].Err = errors.New("it has not answered in time")
+			}
 			replies[n].Peer = peer
 		})
 	}
@@ -127,11 +170,29 @@ func SetRuns(replies []Reply) bool {
 	return slices.ContainsFunc(replies, func(r Reply) bool { return r.RunsSet })
 }
 
-func (i Identity) ask(ctx context.Context, set *operators.Genesis, peer string) Reply {
-	info, err := i.nodeInfo(ctx, peer)
+func (i Identity) ask(ctx context.Context, set *operators.Genesis, peer string, void bool) Reply {
+	ctx, hangUp := context.WithCancel(ctx)
+	defer hangUp()
+	c, err := i.dial(ctx, peer)
+	if err != nil {
+		return Reply{Err: err}
+	}
+	reply := readReply(c, set)
+	if !void || reply.Greeting == nil {
+		return reply
+	}
+	if !reply.Greeting.Voids {
+		return Reply{Err: errors.New("its op-node cannot void a hand-over, and needs an upgrade")}
+	}
+	if _, err := protoio.NewDelimitedWriter(c).WriteMsg(&p2pproto.DefaultNodeInfo{Network: voidNetwork}); err != nil {
+		return Reply{Err: err}
+	}
+	return readReply(c, set)
+}
+
+func readReply(c net.Conn, set *operators.Genesis) Reply {
+	info, err := readInfo(c)
 	switch {
-	case err != nil && ctx.Err() != nil:
-		return Reply{Err: errors.New("it has not answered in time")}
 	case err != nil:
 		return Reply{Err: err}
 	case info.Network == set.Set:
@@ -140,24 +201,30 @@ func (i Identity) ask(ctx context.Context, set *operators.Genesis, peer string) 
 		return Reply{Err: fmt.Errorf("it runs another set, %.100q", info.Network)}
 	}
 	g := new(Greeting)
-	switch err := json.Unmarshal([]byte(info.Moniker), g); {
-	case err != nil:
+	if err := json.Unmarshal([]byte(info.Moniker), g); err != nil {
 		return Reply{Err: fmt.Errorf("its answer cannot be read: %w", err)}
+	}
+	return g.reply(set)
+}
+
+func (g *Greeting) reply(set *operators.Genesis) Reply {
+	switch {
 	case g.Problem != "":
 		return Reply{Err: fmt.Errorf("it says %.300q", g.Problem)}
 	case g.Set != set.ID():
 		return Reply{Err: fmt.Errorf("its set has the ID %s, and this node's %s: all nodes need the same genesis file", g.Set, set.ID())}
+	case g.Joins:
+		return Reply{RunsSet: true}
 	}
 	return Reply{Greeting: g}
 }
 
-func (i Identity) nodeInfo(ctx context.Context, peer string) (*p2pproto.DefaultNodeInfo, error) {
+// dial returns a connection that closes when ctx ends.
+func (i Identity) dial(ctx context.Context, peer string) (net.Conn, error) {
 	id, address, err := gossip.SplitPeer(peer)
 	if err != nil {
 		return nil, err
 	}
-	ctx, hangUp := context.WithCancel(ctx)
-	defer hangUp()
 	c, err := new(net.Dialer).DialContext(ctx, "tcp", address)
 	if err != nil {
 		return nil, err
@@ -169,7 +236,5 @@ func (i Identity) nodeInfo(ctx context.Context, peer string) (*p2pproto.DefaultN
 	if answering != string(id) {
 		return nil, fmt.Errorf("node %s answers at its port: ask its operator for the present card", answering)
 	}
-	info := new(p2pproto.DefaultNodeInfo)
-	_, err = protoio.NewDelimitedReader(c, maxGreeting).ReadMsg(info)
-	return info, err
+	return c, nil
 }

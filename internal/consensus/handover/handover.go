@@ -33,6 +33,8 @@ func (b Blocks) Chains() []sequence.ChainID { return slices.Sorted(maps.Keys(b))
 type Handover struct {
 	Set    common.Hash `json:"set"` // the ID of the set that takes over
 	Blocks Blocks      `json:"blocks"`
+	// IDs has the hand-over's ID at each node, by node ID. A file of v0.1.6 has none, and is valid at a node until its first void.
+	IDs map[string]string `json:"ids,omitzero"`
 }
 
 // Decode reads a Handover, which must be meant for a set.

@@ -157,6 +157,25 @@ func TestPast(t *testing.T) {
 	require.ErrorContains(t, Gate{Dir: dir}.hold(t.Context()), "is damaged", "unknown is not no")
 }
 
+func TestLeaveEndsTheStopAfterAJoinBySnapshot(t *testing.T) {
+	dir := Dir(t.TempDir())
+	require.NoError(t, dir.RequestStop())
+
+	// A fetch swaps the ledger and the consensus data, and leaves the other files.
+	led, err := ledger.OpenContext(t.Context(), dir.path(ledgerDir), testflags.Log(t))
+	require.NoError(t, err)
+	defer led.Close() // op-node has it open when it leaves
+	require.NoError(t, led.Append(t.Context(), &ledger.Record{Agreement: []byte("votes"), Subblocks: []*sequence.Subblock{{
+		Slot: 1, Openings: []sequence.Opening{{Chain: 901}}, Results: []sequence.Result{{Chain: 901}},
+		Seals: []sequence.Seal{{Chain: 901, BlockHash: common.Hash{1}, Number: 1}},
+	}}}))
+
+	require.NoError(t, dir.Leave())
+	stopped, err := dir.StopRequested()
+	require.NoError(t, err)
+	require.False(t, stopped, "the Gate holds the operator that has left its set")
+}
+
 // chain is a client with these blocks, from number 0 on.
 type chain []Block
 
@@ -168,18 +187,33 @@ func (c chain) Call(_ context.Context, result any, _ string, args ...any) error 
 	return json.Unmarshal(fmt.Appendf(nil, `{"number":"%#x","timestamp":"%#x","hash":%q}`, b.Number, b.Time, b.Hash), result)
 }
 
+// derived is a client whose blocks up to a number are safe.
+type derived struct {
+	chain
+	safe int
+}
+
+func (d derived) Call(ctx context.Context, result any, method string, args ...any) error {
+	if args[0] == "safe" {
+		return d.chain[:d.safe+1].Call(ctx, result, method, args...)
+	}
+	return d.chain.Call(ctx, result, method, args...)
+}
+
 func TestAwaited(t *testing.T) {
 	h := &Handover{Blocks: Blocks{901: blockAt(1), 902: blockAt(1)}}
-	at, other := chain{blockAt(0), blockAt(1)}, Block{Number: 1, Hash: common.Hash{9}}
+	at, apart := chain{blockAt(0), blockAt(1)}, chain{blockAt(0), {Number: 1, Hash: common.Hash{9}}, blockAt(2)}
 	for _, c := range []struct {
-		second  chain
+		second  Client
 		setRuns bool
 		awaited string
 	}{
 		{at, false, ""},
 		{at[:1], true, "has not arrived"},
-		{chain{blockAt(0), other}, true, "another block 1"},
-		{chain{blockAt(0), other, blockAt(2)}, true, "another block 1"},
+		{derived{apart[:2], 0}, true, "waits until L1 has one of them"},
+		{derived{apart, 0}, true, "waits until L1 has one of them"},
+		{derived{apart, 1}, false, "another block 1 on L1"},
+		{derived{apart, 1}, true, ""},
 		{append(at, blockAt(2)), false, "has gone on"},
 		{append(at, blockAt(2)), true, ""},
 	} {

@@ -35,7 +35,7 @@ func StandingBy(t *testing.T, greet func(caller string) handover.Greeting) strin
 	i := NewIdentity(t)
 	var serving sync.WaitGroup
 	serving.Go(func() {
-		i.Serve(t.Context(), l, func(_ context.Context, caller string) handover.Greeting { return greet(caller) })
+		i.Serve(t.Context(), l, func(_ context.Context, q handover.Question) handover.Greeting { return greet(q.Caller) })
 	})
 	t.Cleanup(serving.Wait)
 	return i.NodeID() + "@" + l.Addr().String()

@@ -95,10 +95,10 @@ func TestInitHandOver(t *testing.T) {
 		run(t, "hand-over", "--dir", first, "--abandon").fails(t, ExitFailed, "may have the hand-over")
 		run(t, "take-over", "--dir", first, file).fails(t, ExitFailed, "has not stopped after these blocks")
 
-		// After a reorg, no node can reach the blocks that were handed out.
+		// The other operator is down, so only the override abandons it.
 		data := handover.Dir(filepath.Join(first, "data", "node", "shared-sequencer"))
 		require.NoError(t, errors.Join(data.RequestStop(), data.Receive(h)))
-		run(t, "hand-over", "--dir", first, "--abandon").fails(t, ExitFailed, "take-over has run here")
+		run(t, "hand-over", "--dir", first, "--abandon").fails(t, ExitFailed, "has not voided it")
 		require.Equal(t, ExitOK, run(t, "hand-over", "--dir", first, "--abandon", "--force").code)
 		stopped, err := data.StopRequested()
 		require.NoError(t, err)

@@ -162,6 +162,9 @@ func (c *checker) standbyPeer(ctx context.Context, cfg *config.Config, r handove
 		c.wrong("operator %s: its settings cannot be read: %s", name, err)
 		return
 	}
+	if !r.Greeting.Voids {
+		c.wrong("operator %s cannot void a hand-over that is abandoned: have it upgrade op-node", name)
+	}
 	c.compare(&peer{name, *announced}, expected)
 	c.current(cfg, "operator "+name, r.Greeting.Heads)
 	ctx, cancel := context.WithTimeout(ctx, c.opts.Timeout)

@@ -37,6 +37,7 @@ func init() {
 		"not checked: the first operator":                 func(s *setup) { dead(s, firstNode) },
 		"warning: peer .* runs the set already":           func(s *setup) { s.standsBy(".consensus.peers=" + handovertest.Running(s.t, "test")) },
 		"no peer answers with the keys .* for bob":        func(s *setup) { s.besideBob(func(g *handover.Greeting) { g.ConsensusKey[0]++ }) },
+		"operator bob cannot void a hand-over":            func(s *setup) { s.besideBob(func(g *handover.Greeting) { g.Voids = false }) },
 		"operator bob: its settings cannot be read":       func(s *setup) { s.besideBob(func(g *handover.Greeting) { g.Announcement = nil }) },
 		"chain 10: operator bob is at block 0, .* behind": func(s *setup) { s.besideBob(func(*handover.Greeting) {}) },
 		"the blocks of operator bob cannot be compared":   func(s *setup) { s.besideBob(func(*handover.Greeting) {}) },
@@ -68,7 +69,7 @@ func (s *setup) besideBob(change func(*handover.Greeting)) {
 	set, err := operators.LoadGenesis(s.genesis)
 	require.NoError(s.t, err)
 	bob, _ := operators.NewSet(set).Operator(common.Address{1})
-	g := handover.Greeting{Set: set.ID(), Operator: bob.Address, ConsensusKey: bob.ConsensusKey, Announcement: protocol.Announcement{Newest: protocol.Highest()}.Encode()}
+	g := handover.Greeting{Set: set.ID(), Voids: true, Operator: bob.Address, ConsensusKey: bob.ConsensusKey, Announcement: protocol.Announcement{Newest: protocol.Highest()}.Encode()}
 	change(&g)
 	s.standsBy(".consensus.peers=" + handovertest.StandingBy(s.t, func(string) handover.Greeting { return g }))
 }

@@ -246,7 +246,7 @@ export type RpcStatus = {
     warnings?: string[]
     notes?: string[]
   }[]
-  troubles?: { kind: 'disk' | 'l1' | 'second_client' | 'behind' | 'upgrade' | 'external' | 'registry' | 'signing' | 'signer' | 'endpoint' | 'beacon' | 'derivation' | 'relay' | 'relayer' | 'origins' | 'clock' | 'slow_chain' | 'chain_ahead' | 'gateway' | 'certificate' | 'verifier'; what: string; reason: string; since: Hex; times: Hex }[]
+  troubles?: { kind: 'disk' | 'l1' | 'second_client' | 'behind' | 'upgrade' | 'external' | 'registry' | 'signing' | 'signer' | 'endpoint' | 'beacon' | 'derivation' | 'relay' | 'relayer' | 'origins' | 'clock' | 'slow_chain' | 'chain_ahead' | 'gateway' | 'certificate' | 'verifier' | 'hand_over'; what: string; reason: string; since: Hex; times: Hex }[]
   agreement?: {
     nodeId: string
     operator: Address

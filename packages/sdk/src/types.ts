@@ -574,7 +574,7 @@ export type SharedSequencerStatus = {
 
 /** Something that has not worked for a while. */
 export type Trouble = {
-  kind: 'disk' | 'l1' | 'second_client' | 'behind' | 'upgrade' | 'external' | 'registry' | 'signing' | 'signer' | 'endpoint' | 'beacon' | 'derivation' | 'relay' | 'relayer' | 'origins' | 'clock' | 'slow_chain' | 'chain_ahead' | 'gateway' | 'certificate' | 'verifier'
+  kind: 'disk' | 'l1' | 'second_client' | 'behind' | 'upgrade' | 'external' | 'registry' | 'signing' | 'signer' | 'endpoint' | 'beacon' | 'derivation' | 'relay' | 'relayer' | 'origins' | 'clock' | 'slow_chain' | 'chain_ahead' | 'gateway' | 'certificate' | 'verifier' | 'hand_over'
   /** What cannot be written, which L1 does not answer, or the chain of the client. */
   what: string
   reason: string
