@@ -270,9 +270,9 @@ exchange_cards() {
   done
   at first
   step 'From one operator to several:3'
-  for machine in "${NODES[@]}"; do
+  for machine in "${OTHERS[@]}"; do
     at "$machine"
-    [ "$machine" = first ] || cp ../first/operators.json .
+    cp ../first/operators.json .
     step 'From one operator to several:4'
   done
 }
@@ -292,6 +292,7 @@ stand_by() {
 
 hand_over() {
   at first
+  step 'From one operator to several:4'
   step_until 'From one operator to several:8'
   local stopped=$SECONDS last
   last=$(block "$(url 9901)" latest number)
