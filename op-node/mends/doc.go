@@ -18,6 +18,7 @@
 //   - Answers over WebSocket have a limit that receipts of a block can exceed (mended).
 //   - The verifier keeps its results when safe blocks change without an L1 reorg (mended).
 //   - With Alt-DA, a node that syncs or resets can forget an expired challenge (mended).
+//   - Derivation stops for good at a batch that EigenDA says to skip (mended).
 //   - The verifier's results and logs grow for ever (mended).
 //   - A cycle of messages has the blocks replaced that it only depends on (mended).
 package mends
