@@ -46,7 +46,7 @@ func (c *checker) keptParameters(cc *cli.Context, s *config.SharedSequencer) {
 			continue
 		}
 		c.hindersSet("the hand-over would change %s from %s to %s, and nobody has asked for that: "+
-			"run init without --operators here, and make the genesis file again from the new card, or with --param %[1]s=<the value that you want>",
+			"make the genesis file again, from this node's card and with --param %[1]s=<the value that you want>",
 			name, cmp.Or(now[name], "unset"), cmp.Or(next[name], "unset"))
 	}
 }
