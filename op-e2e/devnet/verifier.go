@@ -49,7 +49,7 @@ func (d *Devnet) StartVerifier(ctx context.Context, cfg VerifierConfig) (_ *Veri
 	nc := nodeConfig{
 		Dir: filepath.Join(dir, "node"), Genesis: d.genesis, JWT: devnetJWT(),
 		L1:      l1Endpoints{Config: d.genesis.L1.Config, RPC: d.l1.HTTP(), Beacon: d.l1.Beacon()},
-		Engines: map[uint64]string{}, P2P: cfg.P2P, DAServers: d.daURLs(),
+		Engines: map[uint64]string{}, P2P: cfg.P2P, DAServers: d.DAServers(),
 	}
 	for _, id := range d.chains {
 		ec := engineConfig{Chain: id, Genesis: d.genesis.L2[id], Dir: filepath.Join(dir, strconv.FormatUint(id, 10)), JWT: devnetJWT(), Log: l}
@@ -87,6 +87,9 @@ func (d *Devnet) StartVerifier(ctx context.Context, cfg VerifierConfig) (_ *Veri
 	}
 	return v, nil
 }
+
+// NodeURL is its op-node's RPC, which serves the super roots.
+func (v *Verifier) NodeURL() string { return v.node.NodeURL() }
 
 // NodeRPC is the op-node of a chain.
 func (v *Verifier) NodeRPC(chain uint64) string {

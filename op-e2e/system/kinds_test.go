@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/big"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -13,12 +12,10 @@ import (
 	"testing"
 
 	"github.com/ethereum/go-ethereum/common"
-	"github.com/ethereum/go-ethereum/core/types"
-	"github.com/ethereum/go-ethereum/params"
+	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/stretchr/testify/require"
 
 	altda "github.com/ethereum-optimism/optimism/op-alt-da"
-	"github.com/ethereum-optimism/optimism/op-alt-da/bindings"
 	"github.com/ethereum-optimism/optimism/op-core/predeploys"
 	deriveparams "github.com/ethereum-optimism/optimism/op-node/rollup/derive/params"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
@@ -27,6 +24,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chainkind"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/strangers"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/systemtest"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
@@ -185,28 +183,77 @@ func restartWithAltDA(s *scenario) {
 func challengeExpires(s *scenario) {
 	kept := s.executes(s.over(s.user(2), chainA, chainB))
 	s.awaitCrossSafe(kept[0].Timestamp)
-	da := s.Genesis().Rollup[chainB].AltDAConfig
 	// After a restart the batcher posts batches that derivation drops anyway. This L1 block has one that has counted.
 	derived := must.Get(s.Rollup(chainB).SyncStatus(s.ctx)).CurrentL1.Number
 	postedIn := must.Get(s.Rollup(chainB).SafeHeadAtL1Block(s.ctx, derived)).L1Block.Number
-	var receipt *types.Receipt
-	for _, commitment := range s.commitments(chainB, postedIn) {
-		require.Equal(s.t, altda.Keccak256CommitmentType, commitment.CommitmentType())
-		challenge := must.Get(must.Get(bindings.DataAvailabilityChallengeMetaData.GetAbi()).Pack("challenge", bigInt(postedIn), commitment.Encode()))
-		receipt = s.onL1(s.l1User(0), devnet.Tx{To: da.DAChallengeAddress, Gas: 500_000, Value: big.NewInt(params.GWei), Data: challenge})
-	}
+	expired := s.challenge(chainB, postedIn)
 
 	safeAt := func(l1 uint64) uint64 { return must.Get(s.Rollup(chainB).SafeHeadAtL1Block(s.ctx, l1)).SafeHead.Number }
 	s.awaitHeads(chainB, "the batch to be read", func(st *eth.SyncStatus) bool { return st.CurrentL1.Number > postedIn })
 	madeSafe := safeAt(postedIn)
 
-	expired := receipt.BlockNumber.Uint64() + da.DAResolveWindow
 	s.awaitL1(expired)
 	s.awaitHeads(chainB, "derivation to pass the expiry", func(st *eth.SyncStatus) bool { return st.CurrentL1.Number > expired })
 	later := s.run(s.over(s.user(2), chainA, chainB))
 	s.awaitState(later.BundleHash, bundlepool.Safe)
 	require.Less(s.t, safeAt(postedIn), madeSafe, "the batch counts no more")
 	s.stayed(kept)
+}
+
+// challenge challenges a chain's batches in a block of L1, and returns the block in which that expires.
+func (s *scenario) challenge(chain, postedIn uint64) uint64 {
+	return must.Get(strangers.Challenger{L1: s.dial(s.L1().HTTP()), Rollup: s.Genesis().Rollup[chain]}.Challenge(s.ctx, postedIn))
+}
+
+// The sequencing window has passed when the challenge expires, as it always has where the window to resolve one is as long.
+//
+// Stage: all
+func TestAltDALosesBlocks(t *testing.T) {
+	s := start(t, func(c *devnet.Config) {
+		c.Kinds, c.L1Finality = map[uint64]chainkind.Kind{chainB: {AltDA: chainkind.Keccak}}, 4
+	})
+	chain, route := s.Genesis().Rollup[chainB], s.Genesis().Route(chainB)
+	resolveWindow := chain.AltDAConfig.DAResolveWindow
+	s.awaitCrossSafe(s.slotNow())
+	chain.SeqWindowSize = max(s.L1().Head().Number.Uint64(), resolveWindow) // no batch so far has been later
+	require.NoError(t, s.restartNode(s.Operator(0), nil))
+	s.catchUp()
+
+	s.awaitCrossSafe(s.slotNow())
+	require.NoError(t, s.StopBatcher(chainB))
+	lost := s.executes(s.over(s.user(2), chainA, chainB))[1]
+	require.EqualValues(t, chainB, lost.Chain)
+	s.awaitL1(s.block(chainB, lost.BlockNumber).Origin.Number + chain.SeqWindowSize - resolveWindow)
+	require.NoError(t, s.StartBatchers(s.ctx))
+	s.awaitCrossSafe(lost.Timestamp)
+	served := func() *eth.SuperRootResponseData {
+		var answer eth.SuperRootAtTimestampResponse
+		require.NoError(t, s.dial(s.NodeURL()+route).Client().CallContext(s.ctx, &answer, "superroot_atTimestamp", hexutil.Uint64(lost.Timestamp)))
+		require.NotNil(t, answer.Data)
+		return answer.Data
+	}
+	expired := s.challenge(chainB, served().VerifiedRequiredL1.Number)
+
+	s.awaitL1(expired)
+	s.until("derivation to replace the block", func(ctx context.Context) (bool, error) {
+		hash, err := s.BlockHash(ctx, chainB, lost.BlockNumber)
+		return err == nil && hash != lost.BlockHash, nil
+	})
+	replacedAt := s.slotNow()
+	s.awaitL1(expired + chain.SeqWindowSize) // by then even blocks without a batch are safe
+	s.awaitHeads(chainB, "blocks to become cross-safe again", func(st *eth.SyncStatus) bool { return st.SafeL2.Time > replacedAt })
+	output := must.Get(s.Rollup(chainB).OutputAtBlock(s.ctx, lost.BlockNumber))
+	require.NotEqual(t, lost.BlockHash, output.BlockRef.Hash)
+	want := eth.NewSuperV1(lost.Timestamp, eth.ChainIDAndOutput{ChainID: eth.ChainIDFromUInt64(chainB), Output: output.OutputRoot})
+	require.Equal(t, eth.SuperRoot(want), served().SuperRoot)
+
+	v := must.Get(s.StartVerifier(s.ctx, devnet.VerifierConfig{Name: "verifier"}))
+	defer func() { require.NoError(t, v.Stop(s.ctx)) }()
+	s.until("a new node to finalize the height", func(ctx context.Context) (bool, error) {
+		st, err := v.SyncStatus(ctx, chainB)
+		return err == nil && st.FinalizedL2.Number >= lost.BlockNumber, nil
+	})
+	require.NoError(t, devnet.SameSuperRoots(s.ctx, s.NodeURL()+route, v.NodeURL()+route, s.Genesis().L1.Timestamp+1, replacedAt))
 }
 
 // awaitL1 waits for a block of L1, however far off it is.

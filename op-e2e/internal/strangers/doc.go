@@ -1,3 +1,3 @@
 // Package strangers does to a test's own network what others may do to a real one: owners post blocks that nobody has agreed on,
-// and callers hang up.
+// batches are challenged, and callers hang up.
 package strangers
