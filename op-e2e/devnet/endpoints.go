@@ -75,7 +75,7 @@ func (d *Devnet) Endpoints() Endpoints {
 		chain.Portal = d.genesis.Addresses[id].OptimismPortalProxy
 		chain.DisputeGameFactory = d.genesis.Addresses[id].DisputeGameFactoryProxy
 		chain.SuperRoots = e.Node + d.genesis.Route(id)
-		chain.DAServer = d.daURLs()[id]
+		chain.DAServer = d.DAServers()[id]
 		e.Chains[id] = chain
 	}
 	if port := d.cfg.Ports.metrics(0); port != 0 {

@@ -154,7 +154,7 @@ func (d *Devnet) plans() ([]*operatorPlan, error) {
 		}
 		p.Node, p.RPC, p.Status, p.Engine = d.cfg.Ports.of(i)
 		p.ABIs = d.cfg.ABIs
-		p.Kinds, p.DAServers = d.cfg.Kinds, d.daURLs()
+		p.Kinds, p.DAServers = d.cfg.Kinds, d.DAServers()
 		if i == 0 {
 			p.Mempools = d.cfg.GatewayClients
 		}

@@ -66,6 +66,26 @@ func TestChaosOfAnOwner(t *testing.T) {
 	runChaos(t, 1, 1, []schedule.Kind{schedule.PostAhead}, check.Dragged)
 }
 
+// A challenge of an Alt-DA chain's batch expires, and its batcher posts the blocks again.
+//
+// Stage: all
+func TestChaosOfAChallenge(t *testing.T) {
+	runChaos(t, 1, 1, []schedule.Kind{schedule.Challenge}, check.Diverged)
+}
+
+// The chain loses the blocks, and op-node is killed and L1 reorganised around the expiry.
+//
+// Stage: all
+func TestChaosOfALateChallenge(t *testing.T) {
+	plan := schedule.Draw(systemtest.Seed(t, 1), schedule.Options{Operators: 1, Length: schedule.MinLength, Kinds: []schedule.Kind{schedule.ChallengeLate}})
+	plan.Length = 2 * time.Minute
+	plan.Faults = append(plan.Faults,
+		schedule.Fault{Kind: schedule.Reorg, At: 60 * time.Second, Amount: 2},
+		schedule.Fault{Kind: schedule.Kill, At: 110 * time.Second, For: 2 * time.Second, Program: schedule.Node, Nodes: []int{0}},
+	)
+	runPlan(t, plan, check.Diverged)
+}
+
 // Callers of the public RPC hang up.
 //
 // Stage: all

@@ -225,6 +225,9 @@ func (r *run) inject(ctx context.Context, f schedule.Fault) (harm string, _ erro
 		return "", r.reorg(ctx, uint64(f.Amount))
 	}
 	defer r.say("ends:   %v", f)
+	if f.Kind.OfChallenge() { // the control shows how the other chains fare without it
+		return r.ours.Challenge(ctx, f)
+	}
 	ctx, cancel := context.WithTimeout(ctx, f.For)
 	defer cancel()
 	if f.Kind.OfLeader() { // the control has no leaders
@@ -267,6 +270,28 @@ func (r *run) reorg(ctx context.Context, depth uint64) error {
 	return err
 }
 
+// compareRoots records how the super roots up to a time, which is safe, differ from a new node's.
+func (r *run) compareRoots(ctx context.Context, safe time.Time) {
+	r.say("a new node syncs, to compare super roots")
+	var challenged time.Time // the dropped blocks are older
+	for _, f := range r.record.Faults {
+		if f.Kind.OfChallenge() && f.Began.After(challenged) {
+			challenged = f.Began
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, pace.Of(startTime))
+	defer cancel()
+	err := r.ours.CompareWithNewNode(ctx, func(chain uint64) uint64 {
+		if r.Schedule.OutOfWindow(chain) {
+			return uint64(challenged.Unix())
+		}
+		return uint64(safe.Unix())
+	})
+	if err != nil {
+		r.record.Differences = append(r.record.Differences, err.Error())
+	}
+}
+
 // conclude waits until all works again and is safe, and completes the record.
 func (r *run) conclude(ctx context.Context) error {
 	rec := &r.record
@@ -274,7 +299,8 @@ func (r *run) conclude(ctx context.Context) error {
 	r.ours.users.Stop()
 	r.control.users.Stop()
 	r.ours.users.Finish(ctx)
-	if stopped := time.Now(); len(rec.Unrecovered) == 0 {
+	stopped := time.Now()
+	if len(rec.Unrecovered) == 0 {
 		r.say("all kinds of requests are served again after %v; waiting until they are safe", time.Since(rec.Ended).Round(time.Second))
 		rec.Unrecovered = r.machine.await(ctx, recoveryTime, func() []string { return append(r.ours.late(), r.ours.unhealthy(ctx, stopped)...) })
 	} else {
@@ -285,6 +311,9 @@ func (r *run) conclude(ctx context.Context) error {
 		if err := r.ours.Settle(ctx); err != nil {
 			rec.Unrecovered = []string{err.Error()}
 		}
+	}
+	if len(rec.Unrecovered) == 0 && r.Schedule.HasChallenge() {
+		r.compareRoots(ctx, stopped)
 	}
 	for _, e := range r.ours.Exits() {
 		if e.Panic != "" && strings.HasPrefix(e.Process, string(schedule.Node)) {

@@ -56,7 +56,7 @@ func startSide(ctx context.Context, cfg cluster.Config) (*side, error) {
 	var looks []generator.Flow
 	for i, n := range c.Nodes {
 		node := history.Node{Sequencer: n.URL(network.SequencerRPC, 0), Engines: map[uint64]string{}}
-		for _, chain := range s.Chains() {
+		for _, chain := range slices.DeleteFunc(cfg.Schedule.AllChains(), cfg.Schedule.OutOfWindow) {
 			node.Engines[chain] = n.URL(network.Public, chain)
 		}
 		sequencer := must.Get(client.Dial(ctx, node.Sequencer))
@@ -187,12 +187,13 @@ func (s *side) unhealthy(ctx context.Context, safe time.Time) (out []string) {
 			continue
 		}
 		for _, p := range o.Problems {
-			if !s.reportsOwner(p.Text) {
+			if !s.reportsOwner(p.Text) && !s.reportsWindow(p.Text) {
 				out = append(out, fmt.Sprintf("the status of node %d says: %s", node, p.Text))
 			}
 		}
 		for _, c := range o.Chains {
-			if c.CrossSafe == nil || int64(c.CrossSafe.Timestamp) < safe.Unix() {
+			behind := c.CrossSafe == nil || int64(c.CrossSafe.Timestamp) < safe.Unix()
+			if behind && !s.plan.OutOfWindow(uint64(c.ChainID)) {
 				out = append(out, fmt.Sprintf("chain %d at node %d is not safe up to %s", c.ChainID, node, safe.Format(time.TimeOnly)))
 			}
 		}
@@ -203,6 +204,11 @@ func (s *side) unhealthy(ctx context.Context, safe time.Time) (out []string) {
 // reportsOwner says whether a problem is the report of what the schedule's owner has replaced, which stays for an hour.
 func (s *side) reportsOwner(problem string) bool {
 	return s.plan.Overruled(schedule.Bystander) && strings.Contains(problem, fmt.Sprintf("chain %d: L1 contradicts", schedule.Bystander))
+}
+
+// reportsWindow says whether a problem is of a chain that the schedule takes out of its sequencing window.
+func (s *side) reportsWindow(problem string) bool {
+	return s.plan.OutOfWindow(schedule.AltDA) && strings.Contains(problem, fmt.Sprint("chain ", schedule.AltDA))
 }
 
 func (s *side) seen() (check.Side, []check.Status) {

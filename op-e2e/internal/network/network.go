@@ -30,6 +30,8 @@ type Manifest struct {
 	// Params are those of the set's genesis. An operator that is alone takes only Encrypted and SyncChains from them.
 	Params  protocol.Params
 	Gateway bool
+	// DAServers are the URLs for the chains with Alt-DA.
+	DAServers map[uint64]string
 	// KeepProofs is init's --keep-proofs.
 	KeepProofs bool
 	// Small suits many clients on one machine: they get small caches.
@@ -132,6 +134,9 @@ func (n *Network) setUp(ctx context.Context, h *Home, given, setFile string) (er
 	}
 	for _, id := range m.Chains {
 		p.Chains = append(p.Chains, setup.Chain{ID: id})
+		if url := m.DAServers[id]; url != "" {
+			p.DAServers = append(p.DAServers, fmt.Sprintf("%d=%s", id, url))
+		}
 	}
 	if m.Client == devnet.Reth { // init only looks the program up, and the caller names the real one
 		if p.Reth, err = os.Executable(); err != nil {

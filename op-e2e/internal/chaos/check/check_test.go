@@ -191,6 +191,7 @@ func TestViolations(t *testing.T) {
 			r.put(tx(a, transaction), sentIn)
 		}, []Rule{Lost}},
 		"a block is replaced":    {func(r *Record) { r.announce(60) }, []Rule{Replaced}},
+		"a new node differs":     {func(r *Record) { r.Differences = []string{"a root"} }, []Rule{Diverged}},
 		"a bundle is undone":     {func(r *Record) { r.tell(bundle, history.Answer{State: client.Undone}) }, []Rule{Lost}},
 		"half a bundle is gone":  {loseHalf, []Rule{Split, Lost}},
 		"half an intent is gone": {func(r *Record) { r.pay(payment(a, intent), 0) }, []Rule{Split}},

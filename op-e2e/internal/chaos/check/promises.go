@@ -61,6 +61,8 @@ func (r *Record) promise(i int) promise {
 		wrong := cmp.Or(r.setAside(f), r.misled(f))
 		fair := wrong == "" || r.keepsUp(f.Began, f.Ended) && r.alone(i, f.Ended)
 		return promise{Misled, f.Harm != "" && fair, wrong}
+	case schedule.Challenge, schedule.ChallengeLate: // the record's Differences break it
+		return promise{rule: Diverged, judged: f.Harm != "" && len(r.Unrecovered) == 0}
 	case schedule.DeadClients:
 		late := r.behind(f)
 		return promise{Behind, late == "" || r.keepsUp(f.Began, f.Ended) && r.alone(i, f.Ended), late}

@@ -28,6 +28,7 @@ type Record struct {
 	Statuses    []Status // in the order of time, for each node
 	Unrecovered []string // what was still wrong when the time for recovery was over
 	Panics      []string // of op-nodes
+	Differences []string // from the super roots of a node that has synced afterwards
 	Outcome     Outcome
 	Ledgers     [][]Slot // by node; empty if they were not read
 	// Steady says that no fault can have a slot abandoned, or a bundle end at one operator alone.
@@ -38,7 +39,7 @@ type Record struct {
 type Fault struct {
 	schedule.Fault
 	Began, Ended time.Time
-	Harm         string `json:",omitempty"` // what it was seen to do, and must not; of a faulty leader, that it has had a turn
+	Harm         string `json:",omitempty"` // what it was seen to do, and must not; of a faulty leader or a challenge, that it has had an effect
 }
 
 // Side is what users saw of one sequencer.
@@ -110,6 +111,7 @@ const (
 	Dragged     Rule = "dragged"      // nodes follow what an owner posts, which delays neither the blocks nor the deposits of other chains
 	Evicted     Rule = "evicted"      // callers cannot have a client end a session
 	Misled      Rule = "misled"       // a faulty leader has no chain set aside, and makes no block over two block times late
+	Diverged    Rule = "diverged"     // after expired challenges, a node that syncs has the same super roots
 )
 
 // Violation is a broken promise.
@@ -132,6 +134,9 @@ func (r *Record) Violations() []Violation {
 	}
 	for _, text := range r.Panics {
 		v.add(Panicked, "%s", text)
+	}
+	for _, text := range r.Differences {
+		v.add(Diverged, "%s", text)
 	}
 	return slices.Concat(v, r.Safety(), r.unnamed(), r.fewerBlocks(), r.crowdedOut(), r.broken())
 }

@@ -52,7 +52,7 @@ func (r *Record) Waits(side *Side, chain uint64) (w Waits) {
 // disturbed says whether between two times more was at fault than L1, the batchers, room, a flood or another chain.
 func (r *Record) disturbed(chain uint64, from, to time.Time) bool {
 	return slices.ContainsFunc(r.Faults, func(f Fault) bool {
-		if f.Kind.OfOwner() || f.Kind == schedule.HangUp { // they are no excuse
+		if f.Kind.OfOwner() || f.Kind.OfChallenge() || f.Kind == schedule.HangUp { // they are no excuse
 			return false
 		}
 		shared := f.Kind.OfBeacon() || f.Kind.OfL1() || f.Kind.OfRoom() || f.Kind == schedule.Flood || f.Program == schedule.Batcher || f.Kind == schedule.SlowChain && f.Chain != chain

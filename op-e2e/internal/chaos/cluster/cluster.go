@@ -17,6 +17,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/faultnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chainkind"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chaos/schedule"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/network"
 )
@@ -66,6 +67,8 @@ type Cluster struct {
 	stop     context.CancelFunc
 	units    sync.WaitGroup
 
+	challenging sync.Mutex // for the challenger's nonce
+
 	mu    sync.Mutex
 	exits []Exit
 }
@@ -107,12 +110,15 @@ func Start(ctx context.Context, cfg Config) (_ *Cluster, err error) {
 	dc.Chains = c.cfg.Schedule.AllChains()
 	dc.L1BlockTime = cfg.Schedule.L1BlockTime()
 	dc.BlockTimes = cfg.Schedule.BlockTimes
+	if cfg.Schedule.HasChallenge() {
+		dc.Kinds = map[uint64]chainkind.Kind{schedule.AltDA: {AltDA: chainkind.Keccak}}
+	}
 	c.Devnet, err = devnet.Start(ctx, dc)
 	if err != nil {
 		return nil, err
 	}
 	c.undo = append(c.undo, func() error { return c.Stop(context.WithoutCancel(ctx)) })
-	if err := errors.Join(c.addClocks(), c.layOut(), c.addFaultyLeader(), os.MkdirAll(cfg.Logs, 0o755)); err != nil {
+	if err := errors.Join(c.shortenWindow(), c.addClocks(), c.layOut(), c.addFaultyLeader(), os.MkdirAll(cfg.Logs, 0o755)); err != nil {
 		return nil, err
 	}
 	if err := c.setUp(ctx); err != nil {

@@ -46,7 +46,7 @@ func Unable(kind schedule.Kind, p Programs) error {
 	return nil
 }
 
-// Inject keeps a fault up until ctx ends, and returns when its cause is gone. Reorgs, floods, owners, leaders and callers have their own methods.
+// Inject keeps a fault up until ctx ends, and returns when its cause is gone. Reorgs, floods, owners, leaders, challenges and callers have their own methods.
 func (c *Cluster) Inject(ctx context.Context, f schedule.Fault) error {
 	if f.Kind == schedule.RareBatches {
 		c.batchers[f.Chain].restartWith([]string{fmt.Sprint("--max-channel-duration=", f.Amount)})

@@ -29,7 +29,8 @@ func (c *Cluster) setUp(ctx context.Context) (err error) {
 	m := network.Manifest{
 		Genesis: c.GenesisDir(), Chains: c.Chains(), L1BlockTime: c.cfg.Schedule.L1BlockTime(), Client: c.cfg.Programs.Engines, Small: true,
 		Set: "chaos", SetFile: c.file("operators.json"), Params: settings.Params(protocol.Highest()), Route: c.route,
-		Gateway: c.cfg.Gateway || c.cfg.Schedule.Has(schedule.Drain) || c.cfg.Schedule.Has(schedule.HangUp),
+		DAServers: c.DAServers(),
+		Gateway:   c.cfg.Gateway || c.cfg.Schedule.Has(schedule.Drain) || c.cfg.Schedule.Has(schedule.HangUp),
 	}
 	for _, n := range c.Nodes {
 		listen, err := network.Loopback(len(c.Chains()))

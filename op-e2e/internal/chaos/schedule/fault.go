@@ -44,6 +44,10 @@ const (
 	LeaderStores   Kind = "leader-stores"   // it is quick to run, and takes over a block time to store
 	LeaderRuns     Kind = "leader-runs"     // it runs for nearly two block times, and comes without a forecast
 	LeaderOvertime Kind = "leader-overtime" // it is forecast and runs long, and the leader keeps its proposal back
+
+	// A batch of the chain with Alt-DA is challenged, and nobody resolves that.
+	Challenge     Kind = "challenge"      // the batcher can post its blocks again
+	ChallengeLate Kind = "challenge-late" // the sequencing window passes first, so the chain loses them
 )
 
 // durations are the least and the most seconds that a fault lasts.
@@ -55,6 +59,7 @@ var durations = map[Kind][2]int{
 	DeadClients: {45, 90}, Vanish: {1, 8}, Flood: {10, 25}, Drain: {3, 10}, RareBatches: {45, 300},
 	PostAhead: {45, 120}, PostOthers: {140, 170}, HangUp: {15, 40},
 	LeaderStores: {35, 50}, LeaderRuns: {35, 50}, LeaderOvertime: {35, 50},
+	Challenge: {70, 80}, ChallengeLate: {70, 80},
 }
 
 // Kinds are all kinds of faults.
@@ -71,6 +76,9 @@ func (k Kind) OfRoom() bool { return k == Overload || k == Throttle }
 
 // OfOwner says whether the owner of the Bystander posts blocks that nobody has agreed on.
 func (k Kind) OfOwner() bool { return k == PostAhead || k == PostOthers }
+
+// OfChallenge says whether it lets a challenge expire.
+func (k Kind) OfChallenge() bool { return k == Challenge || k == ChallengeLate }
 
 // OfLeader says whether it is a faulty leader's tactic.
 func (k Kind) OfLeader() bool { return strings.HasPrefix(string(k), "leader-") }

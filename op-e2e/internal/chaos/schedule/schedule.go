@@ -16,6 +16,9 @@ var Chains = []uint64{901, 902}
 // Bystander is a third rollup without users. With DeadClients all of its clients live, and faults of an owner are its own.
 const Bystander = 903
 
+// AltDA is a further rollup without users, which has Keccak commitments. It is there for the faults that are OfChallenge.
+const AltDA = 904
+
 // AllChains are those of the run.
 func (s *Schedule) AllChains() []uint64 { return slices.Sorted(maps.Keys(s.BlockTimes)) }
 
@@ -117,6 +120,9 @@ func Draw(seed uint64, o Options) Schedule {
 	if s.Has(PostAhead, PostOthers) {
 		s.BlockTimes[Bystander] = 1 // so that PostOthers replaces more blocks than op-geth has states
 	}
+	if s.HasChallenge() {
+		s.BlockTimes[AltDA] = times[0]
+	}
 	slices.SortStableFunc(s.Faults, func(a, b Fault) int { return int(a.At - b.At) })
 	return s
 }
@@ -170,6 +176,8 @@ func (s *Schedule) draw(d dice, kind Kind) Fault {
 		f.Amount = pick(d, 3600, 3600, 90, -90, -3600)
 	case PostAhead, PostOthers:
 		f.Chain = Bystander
+	case Challenge, ChallengeLate:
+		f.Chain = AltDA
 	case LeaderStores, LeaderRuns, LeaderOvertime:
 		f.Chain = Chains[0]
 		f.Nodes = []int{pick(d, operators...)}
@@ -197,10 +205,13 @@ func (s *Schedule) place(d dice, f *Fault) {
 	f.For = time.Duration(seconds) * time.Second
 }
 
-// Overruled says whether a chain's owner replaces its blocks, so that nothing is promised of them.
+// Overruled says whether a chain's owner or a challenge replaces its blocks, so that nothing is promised of them.
 func (s *Schedule) Overruled(chain uint64) bool {
-	return chain == Bystander && s.Has(PostAhead, PostOthers)
+	return chain == Bystander && s.Has(PostAhead, PostOthers) || s.OutOfWindow(chain)
 }
+
+// OutOfWindow says whether a chain's sequencing window passes. Derivation may then go on replacing its unsafe blocks by empty ones.
+func (s *Schedule) OutOfWindow(chain uint64) bool { return chain == AltDA && s.Has(ChallengeLate) }
 
 // PromisedChains are those of the run that are not Overruled.
 func (s *Schedule) PromisedChains() []uint64 { return slices.DeleteFunc(s.AllChains(), s.Overruled) }
@@ -209,6 +220,9 @@ func (s *Schedule) PromisedChains() []uint64 { return slices.DeleteFunc(s.AllCha
 func (s *Schedule) Has(kinds ...Kind) bool {
 	return slices.ContainsFunc(s.Faults, func(f Fault) bool { return slices.Contains(kinds, f.Kind) })
 }
+
+// HasChallenge says whether a fault is OfChallenge.
+func (s *Schedule) HasChallenge() bool { return s.Has(Challenge, ChallengeLate) }
 
 // HasFaultyLeader says whether a fault is OfLeader.
 func (s *Schedule) HasFaultyLeader() bool {
