@@ -14,21 +14,22 @@ import (
 // It is ethereum.NotFound unless all the result's blocks are safe now: the verifier can take a void result back only when
 // derivation has come by again, which may take hours.
 func (s *Superroot) asDerived(ctx context.Context, result interop.VerifiedResult, optimistic outputs) (interop.VerifiedResult, error) {
-	if _, real := s.verified.(*interop.Interop); !real { // the results in upstream's tests differ from their chains
-		return result, nil
-	}
 	result.L1Inclusion = eth.BlockID{}
 	for id, chain := range s.chains {
+		verified, member := result.L2Heads[id]
+		if !member {
+			continue // composeVerifiedData refuses such a result
+		}
 		o, derived := optimistic[id]
 		if !derived {
 			return result, ethereum.NotFound
 		}
-		if o.Output.BlockHash != result.L2Heads[id].Hash { // the optimistic block may be one that was replaced as invalid
+		if o.Output.BlockHash != verified.Hash { // the optimistic block may be one that was replaced as invalid
 			block, _, err := chain.OptimisticAt(ctx, result.Timestamp)
 			if err != nil {
 				return result, fmt.Errorf("safe block of chain %s at %d: %w", id, result.Timestamp, err)
 			}
-			if block != result.L2Heads[id] {
+			if block != verified {
 				return result, ethereum.NotFound
 			}
 		}
