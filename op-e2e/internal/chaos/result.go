@@ -51,7 +51,7 @@ type Count struct{ Sent, Confirmed int }
 func newResult(rec *check.Record, took time.Duration) *Result {
 	r := &Result{Schedule: rec.Schedule, Took: took, Requests: map[history.Kind]Count{}, Violations: rec.Violations(), Unjudged: rec.Unjudged()}
 	r.Overloads = time.Duration(len(rec.Overloaded)) * loadSamples * loadPoll
-	for _, chain := range rec.Schedule.AllChains() {
+	for _, chain := range rec.Schedule.WatchedChains() {
 		for _, side := range []*check.Side{&rec.Ours, &rec.Control} {
 			var waits []time.Duration
 			for _, req := range side.Requests {

@@ -56,7 +56,7 @@ func startSide(ctx context.Context, cfg cluster.Config) (*side, error) {
 	var looks []generator.Flow
 	for i, n := range c.Nodes {
 		node := history.Node{Sequencer: n.URL(network.SequencerRPC, 0), Engines: map[uint64]string{}}
-		for _, chain := range slices.DeleteFunc(cfg.Schedule.AllChains(), cfg.Schedule.OutOfWindow) {
+		for _, chain := range cfg.Schedule.WatchedChains() {
 			node.Engines[chain] = n.URL(network.Public, chain)
 		}
 		sequencer := must.Get(client.Dial(ctx, node.Sequencer))

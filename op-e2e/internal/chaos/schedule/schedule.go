@@ -213,6 +213,9 @@ func (s *Schedule) Overruled(chain uint64) bool {
 // OutOfWindow says whether a chain's sequencing window passes. Derivation may then go on replacing its unsafe blocks by empty ones.
 func (s *Schedule) OutOfWindow(chain uint64) bool { return chain == AltDA && s.Has(ChallengeLate) }
 
+// WatchedChains are those of the run that are not OutOfWindow.
+func (s *Schedule) WatchedChains() []uint64 { return slices.DeleteFunc(s.AllChains(), s.OutOfWindow) }
+
 // PromisedChains are those of the run that are not Overruled.
 func (s *Schedule) PromisedChains() []uint64 { return slices.DeleteFunc(s.AllChains(), s.Overruled) }
 
