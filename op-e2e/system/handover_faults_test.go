@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/handover"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/overview"
 )
 
 // firstAndQuorum has op0 sequence alone, and op1 stand by with the power of a quorum.
@@ -98,6 +99,7 @@ func TestRestoredFirstOperator(t *testing.T) {
 	s.must("op-shared-sequencer take-over --dir op0 handover.json")
 	s.startAs("batcher", "devnet batcher --dir op1")
 	s.passes("op0", s.heads("op1"))
+	s.await("the set", "op0", func(o *overview.Overview) bool { return o.Agreement != nil })
 	s.leads("op0", "op0")
 }
 
