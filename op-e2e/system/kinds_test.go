@@ -184,8 +184,12 @@ func challengeExpires(s *scenario) {
 	kept := s.executes(s.over(s.user(2), chainA, chainB))
 	s.awaitCrossSafe(kept[0].Timestamp)
 	// After a restart the batcher posts batches that derivation drops anyway. This L1 block has one that has counted.
-	derived := must.Get(s.Rollup(chainB).SyncStatus(s.ctx)).CurrentL1.Number
-	postedIn := must.Get(s.Rollup(chainB).SafeHeadAtL1Block(s.ctx, derived)).L1Block.Number
+	var postedIn uint64
+	window := s.Genesis().Rollup[chainB].AltDAConfig.DAChallengeWindow
+	s.awaitHeads(chainB, "a derived batch that can still be challenged", func(st *eth.SyncStatus) bool {
+		postedIn = must.Get(s.Rollup(chainB).SafeHeadAtL1Block(s.ctx, st.CurrentL1.Number)).L1Block.Number
+		return s.L1().Head().Number.Uint64() <= postedIn+window/2
+	})
 	expired := s.challenge(chainB, postedIn)
 
 	safeAt := func(l1 uint64) uint64 { return must.Get(s.Rollup(chainB).SafeHeadAtL1Block(s.ctx, l1)).SafeHead.Number }
