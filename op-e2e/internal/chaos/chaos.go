@@ -32,6 +32,7 @@ import (
 const (
 	startTime        = 5 * time.Minute
 	recoveryTime     = 3 * time.Minute
+	syncTime         = 15 * time.Minute // of a new node, with the comparison of its super roots
 	deliveryTime     = 45 * time.Second // of messages, after the recovery
 	confirmationTime = 8 * time.Second  // that KillConfirmed waits
 )
@@ -279,7 +280,7 @@ func (r *run) compareRoots(ctx context.Context, safe time.Time) {
 			challenged = f.Began
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, pace.Of(startTime))
+	ctx, cancel := context.WithTimeout(ctx, pace.Of(syncTime))
 	defer cancel()
 	err := r.ours.CompareWithNewNode(ctx, func(chain uint64) uint64 {
 		if r.Schedule.OutOfWindow(chain) {
