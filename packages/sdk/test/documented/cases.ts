@@ -91,6 +91,17 @@ const fromBrowser: Case = async (setting) => {
   await chains.expect({ [account.address]: { sends: [1, 1], gains: [-ether, -ether] }, [to]: gets(ether, ether) }, () => run(setting, { variables }))
 }
 
+/** One transaction on A deploys the wrapper of a token of B on both. */
+const wrapped: Case = async (setting) => {
+  const { chains, user: { account } } = setting
+  const env = { USDC: weth, GATEWAY_OF_901: chains.rpc(A) }
+  await chains.expect({ [account.address]: { sends: [1, 0], gains: [0n, 0n] } }, () => run(setting, { env }))
+  await chains.awaitBlocks(2n)
+  const factory = { address: sdk.wrapperFactoryAddress, abi: sdk.wrapperFactoryAbi } as const
+  const address = await chains.on(A).readContract({ ...factory, functionName: 'wrapperOf', args: [BigInt(B), weth] })
+  for (const chainId of [A, B]) assert.equal(await chains.on(chainId).readContract({ address, abi: viem.erc20Abi, functionName: 'symbol' }), 'wWETH')
+}
+
 const { Shop, Stock } = compile('Shop', 'Stock')
 
 type Purchase = {
@@ -148,6 +159,7 @@ const cases: [RegExp, Case][] = [
   [/stockAddress/, bought({ version: 1, sends: 1, deposits: ether / 10n, left: 0n, price: 5n })],
   [/writeSyncContract|SendIntent|intent send/, bought({ version: 1, sends: 0, prepaid: ether / 10n })],
   [/cast send \$SHOP/, bought({ version: 2, sends: 1 })],
+  [/cast send \$FACTORY/, wrapped],
   [/rebate:/, rebated],
   [/voidBundle/, voided],
   [/sendEncryptedTransaction/, encrypted],
