@@ -8,6 +8,7 @@ type Break = { uses: RegExp; step: number; argument: string }
 
 const breaks: Break[] = [
   { uses: /sponsorIntent\(\w+, \w+\)/, step: 2, argument: 'maxFee' },
+  { uses: /, account, sponsor \}/, step: 2, argument: 'maxFee' },
   { uses: /^(?!.*Compare\().*key\.Encrypt\(/s, step: 5, argument: 'TrustOperator' },
 ]
 
