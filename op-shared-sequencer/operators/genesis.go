@@ -63,7 +63,7 @@ func DecodeGenesis(data []byte) (*Genesis, error) {
 		} `json:"operators"`
 		Chains []input.Number  `json:"chains"`
 		Params protocol.Params `json:"parameters"`
-		Chosen []string `json:"chosenParameters"`
+		Chosen []string        `json:"chosenParameters"`
 	}
 	text, err := input.Text(data)
 	if err == nil {
