@@ -10,7 +10,6 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/log"
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/handover"
@@ -58,7 +57,9 @@ func TestOutdatedHandOverLeavesTheNewOne(t *testing.T) {
 	require.NoError(t, s.dir.Receive(handOverAt(client.block(10))))
 	newest := handOverAt(client.block(20))
 	s.set.Agreement.Peers = []string{handovertest.StandingBy(t, func(string) handover.Greeting {
-		assert.NoError(t, s.dir.Receive(newest)) // take-over runs while the node waits for its peers' answers
+		if err := s.dir.Receive(newest); err != nil { // take-over runs while the node waits for its peers' answers
+			t.Error(err)
+		}
 		return handover.Greeting{Set: takingOver.ID()}
 	})}
 	require.ErrorContains(t, s.join(t.Context()), "has gone on after block 10")

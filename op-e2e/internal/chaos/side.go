@@ -193,7 +193,7 @@ func (s *side) unhealthy(ctx context.Context, safe time.Time) (out []string) {
 		}
 		for _, c := range o.Chains {
 			behind := c.CrossSafe == nil || int64(c.CrossSafe.Timestamp) < safe.Unix()
-			if behind && !s.plan.OutOfWindow(uint64(c.ChainID)) {
+			if behind && !s.plan.OutOfWindow(c.ChainID) {
 				out = append(out, fmt.Sprintf("chain %d at node %d is not safe up to %s", c.ChainID, node, safe.Format(time.TimeOnly)))
 			}
 		}
