@@ -94,7 +94,7 @@ const fromBrowser: Case = async (setting) => {
 /** One transaction on A deploys the wrapper of a token of B on both. */
 const wrapped: Case = async (setting) => {
   const { chains, user: { account } } = setting
-  const env = { USDC: weth, GATEWAY_OF_901: chains.rpc(A) }
+  const env = { USDC: weth, GATEWAY_OF_901: chains.gateway(A) }
   await chains.expect({ [account.address]: { sends: [1, 0], gains: [0n, 0n] } }, () => run(setting, { env }))
   await chains.awaitBlocks(2n)
   const factory = { address: sdk.wrapperFactoryAddress, abi: sdk.wrapperFactoryAbi } as const
