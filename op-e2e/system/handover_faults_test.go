@@ -2,12 +2,12 @@ package system
 
 import (
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/handover"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/overview"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
 // firstAndQuorum has op0 sequence alone, and op1 stand by with the power of a quorum.
@@ -39,12 +39,7 @@ func (s *site) says(node, words string) {
 // reaches waits until a node's heads are these blocks.
 func (s *site) reaches(node string, blocks handover.Blocks) {
 	s.t.Helper()
-	for chain, block := range blocks {
-		for at := handover.Before; at != handover.At; time.Sleep(100 * time.Millisecond) {
-			require.NoError(s.t, s.ctx.Err(), "waiting for block %d of chain %s at %s", block.Number, chain, node)
-			at, _ = s.clients(node).Position(s.ctx, chain, block) // its client may be starting
-		}
-	}
+	s.awaitPosition(node, blocks, "reach", func(_ sequence.ChainID, at handover.Position) bool { return at == handover.At })
 }
 
 // TestAbandonedHandOver gives it to a quorum that has no later block, and then restarts the first operator without that quorum.

@@ -1,6 +1,7 @@
 package system
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"net"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/handover"
 	superchain "github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/upgrades"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -170,16 +172,25 @@ func (s *site) heads(node string) handover.Blocks {
 	return heads
 }
 
+// awaitPosition waits until a node's position relative to each of these blocks is accepted.
+func (s *site) awaitPosition(node string, blocks handover.Blocks, what string, accept func(sequence.ChainID, handover.Position) bool) {
+	s.t.Helper()
+	for chain, block := range blocks {
+		goal := fmt.Sprintf("%s in %s to %s block %d of chain %s", node, s.dir, what, block.Number, chain)
+		require.NoError(s.t, devnet.WaitFor(s.ctx, goal, func(ctx context.Context) (bool, error) {
+			at, err := s.clients(node).Position(ctx, chain, block)
+			return err == nil && accept(chain, at), err
+		}))
+	}
+}
+
 // passes waits until a node has later blocks on these.
 func (s *site) passes(node string, blocks handover.Blocks) {
 	s.t.Helper()
-	for chain, block := range blocks {
-		for at := handover.Before; at != handover.Beyond; time.Sleep(100 * time.Millisecond) {
-			require.NoError(s.t, s.ctx.Err(), "waiting for a block after %d of chain %s at %s in %s", block.Number, chain, node, s.dir)
-			at, _ = s.clients(node).Position(s.ctx, chain, block) // its client may be starting
-			require.NotEqual(s.t, handover.Apart, at, "%s has forked chain %s", node, chain)
-		}
-	}
+	s.awaitPosition(node, blocks, "pass", func(chain sequence.ChainID, at handover.Position) bool {
+		require.NotEqual(s.t, handover.Apart, at, "%s has forked chain %s", node, chain)
+		return at == handover.Beyond
+	})
 }
 
 func (s *site) sendsBundle(node string, more ...string) {
