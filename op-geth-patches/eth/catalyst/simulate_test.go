@@ -18,10 +18,12 @@ package catalyst
 import (
 	"encoding/json"
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/rpc"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
@@ -94,4 +96,35 @@ func TestSimulationRefusesImpossibleBlocks(t *testing.T) {
 	}
 	_, err := n.simulate(false, `{"blockOverrides":{"difficulty":"0x0"}}`)
 	require.NoError(t, err)
+}
+
+func TestSimulationsAnswerIsBounded(t *testing.T) {
+	t.Parallel()
+	n := startOpNode(t, opNodeOptions{})
+	for what, code := range map[string]string{ // each makes about half a megabyte of JSON
+		"outputs": "0x620400005ff3", "reverts": "0x620400005ffd", "logs": "0x5b5f5fa06127105a1160005700",
+	} {
+		calls := func(count int) string {
+			call := fmt.Sprintf(`{%s,"gas":"0x9c400"}`, toEcho)
+			return fmt.Sprintf(`{"blockOverrides":{"gasLimit":"0x4000000"},"stateOverrides":{"%s":{"code":%q}},"calls":[%s%s]}`,
+				opEcho, code, strings.Repeat(call+",", count-1), call)
+		}
+		_, err := n.simulate(false, calls(2))
+		require.NoError(t, err, what)
+		_, err = n.simulate(false, calls(40))
+		require.ErrorContains(t, err, "more than 16 MiB: simulate fewer calls", what)
+	}
+}
+
+func TestLongReasonIsOnlyInTheData(t *testing.T) {
+	t.Parallel()
+	n := startOpNode(t, opNodeOptions{})
+	const size = 64 << 10
+	revert := hexutil.MustDecode(fmt.Sprintf("0x08c379a0%064x%064x%s", 32, size, strings.Repeat("01", size)))
+	for _, method := range []string{"eth_call", "eth_estimateGas"} {
+		err := n.stack.Attach().Call(nil, method, map[string]any{"to": opFail, "input": hexutil.Bytes(revert)})
+		require.ErrorContains(t, err, "execution reverted: \x01\x01", method)
+		require.Less(t, len(err.Error()), size/8, method)
+		require.Equal(t, hexutil.Encode(revert), err.(rpc.DataError).ErrorData(), method)
+	}
 }
