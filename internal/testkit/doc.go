@@ -8,6 +8,7 @@
 //   - vectors: checks against the specification's vectors.
 //   - bubble: a fake clock that the race detector survives.
 //   - freeport: reserved ports.
+//   - hung: a pipe that nobody reads.
 //   - findings: whether a table of checks is complete.
 //   - growth: how stores grow.
 //   - pace: the scale of time.

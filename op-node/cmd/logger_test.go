@@ -1,9 +1,11 @@
 package main
 
 import (
+	"bufio"
 	"context"
 	"encoding/json"
 	"io"
+	stdlog "log"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -15,6 +17,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/ethereum-optimism/optimism/op-service/cliapp"
+	oplog "github.com/ethereum-optimism/optimism/op-service/log"
+	oprpc "github.com/ethereum-optimism/optimism/op-service/rpc"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 )
@@ -48,4 +52,31 @@ func TestLogsHaveNoCredentials(t *testing.T) {
 			}
 		}
 	}
+}
+
+// Nobody reads the pipe, so a line that waited for its reader would hang the test.
+func TestNodeNeedsNoReaderOfItsLog(t *testing.T) {
+	defer log.SetDefault(log.Root())
+	reader, pipe, err := os.Pipe()
+	require.NoError(t, err)
+	defer pipe.Close()
+	defer reader.Close()
+	long := strings.Repeat("a", 1<<17)
+	app := newApp([]uint64{10, 130}, func(_ *cli.Context, _ *config.Config, l log.Logger, _ context.CancelCauseFunc) (cliapp.Lifecycle, error) {
+		l.Warn("Ours and CometBFT's", "text", long)
+		log.Warn("go-ethereum's", "text", long)
+		stdlog.Print("net/http's ", long)
+		require.NoError(t, oprpc.NewCommonAdminAPI(oplog.FromGeth(l)).SetLogLevel(t.Context(), "debug"))
+		l.Debug("The last line")
+		return nil, io.EOF
+	})
+	app.Writer = pipe
+	require.ErrorIs(t, app.RunContext(t.Context(), append([]string{"op-node"}, mainnets(t)...)), io.EOF)
+
+	lines, longOnes := bufio.NewReader(reader), 0
+	for line := ""; !strings.Contains(line, "The last line"); longOnes += strings.Count(line, long) {
+		line, err = lines.ReadString('\n')
+		require.NoError(t, err)
+	}
+	require.Equal(t, 3, longOnes)
 }

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/ethereum/go-ethereum/crypto"
-	"github.com/ethereum/go-ethereum/log"
+	"github.com/ethereum/go-ethereum/log/logqueue"
 	"github.com/urfave/cli/v2"
 
 	altda "github.com/ethereum-optimism/optimism/op-alt-da"
@@ -50,9 +50,10 @@ func runBatchers(c *cli.Context) error {
 	}
 	keys := must.Get(genesis.DevKeys())
 	ctx, end := context.WithCancelCause(c.Context)
+	l := serviceLog(redact.Writer{Writer: logqueue.NewPlain(c.App.Writer)}, level)
 	var running sync.WaitGroup
 	for _, cfg := range configs {
-		cfg.Log = log.NewLogger(log.NewTerminalHandlerWithLevel(redact.Writer{Writer: c.App.Writer}, level, false))
+		cfg.Log = l
 		cfg.Ended = end
 		cfg.Key, err = keys.Batcher(cfg.Chain)
 		if err != nil {

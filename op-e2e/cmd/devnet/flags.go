@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/ethereum/go-ethereum/log"
+	"github.com/ethereum/go-ethereum/log/logqueue"
 	"github.com/urfave/cli/v2"
 
 	oplog "github.com/ethereum-optimism/optimism/op-service/log"
@@ -159,8 +160,8 @@ func baseConfig(c *cli.Context) (devnet.Config, *os.File, error) {
 	if err != nil {
 		return fail(fmt.Errorf("--%s: %w", logFileFlag.Name, err))
 	}
-	cfg.Log = log.NewLogger(log.NewTerminalHandlerWithLevel(file, level, false))
-	log.SetDefault(cfg.Log) // geth and the fake proof of stake log there
+	cfg.Log = serviceLog(logqueue.NewPlain(file), level) // the file may be a pipe
+	log.SetDefault(cfg.Log)                              // geth and the fake proof of stake log there
 	return cfg, file, nil
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ethereum/go-ethereum/core"
 	"github.com/ethereum/go-ethereum/log"
+	"github.com/ethereum/go-ethereum/log/logqueue"
 	"github.com/urfave/cli/v2"
 
 	oplog "github.com/ethereum-optimism/optimism/op-service/log"
@@ -51,7 +52,7 @@ func l1(c *cli.Context) error {
 	if err := json.Unmarshal(data, genesis); err != nil {
 		return fmt.Errorf("--%s: %w", l1GenesisFlag.Name, err)
 	}
-	l := log.NewLogger(log.NewTerminalHandlerWithLevel(c.App.Writer, level, false))
+	l := serviceLog(logqueue.NewPlain(c.App.Writer), level)
 	log.SetDefault(l)
 	chain, err := devnet.StartL1(devnet.L1Config{
 		Dir: c.Path(l1DataFlag.Name), Genesis: genesis, Host: c.String(l1AddrFlag.Name), BlockTime: c.Uint64(l1TimeFlag.Name),

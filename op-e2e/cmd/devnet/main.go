@@ -16,6 +16,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net/http"
 	"os"
 	"os/signal"
@@ -23,6 +24,8 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/ethereum/go-ethereum/log"
+	"github.com/ethereum/go-ethereum/log/logqueue"
 	"github.com/ethereum/go-ethereum/miner"
 	"github.com/urfave/cli/v2"
 
@@ -40,9 +43,16 @@ func main() {
 	// A second signal ends the process at once.
 	context.AfterFunc(ctx, stop)
 	if err := newApp(os.Stdout).RunContext(ctx, os.Args); err != nil {
+		logqueue.Fail()
 		fmt.Fprintln(inert.NewWriter(os.Stderr), "devnet: "+oneLine(err))
 		os.Exit(1)
 	}
+	logqueue.Flush()
+}
+
+// serviceLog is the log of services that run in this process. It writes to a result of logqueue.NewPlain.
+func serviceLog(out io.Writer, level slog.Level) log.Logger {
+	return log.NewLogger(logqueue.FlushOnCrit(log.NewTerminalHandlerWithLevel(out, level, false)))
 }
 
 // tools are the commands that do more than run a devnet.

@@ -99,7 +99,7 @@ func TestBadArguments(t *testing.T) {
 
 func TestStatusLine(t *testing.T) {
 	var out bytes.Buffer
-	line := newStatusLine(&out)
+	line := newStatusLine(&out, &out)
 	line.show(devnet.SlotSeen{Slot: 3600, Blocks: map[uint64]devnet.BlockSeen{
 		901: {Number: 7, Txs: 3, GasUsed: 1_230_000, Late: -40 * time.Millisecond},
 	}}, []uint64{901, 902}, 2)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/crypto"
+	"github.com/ethereum/go-ethereum/log/logqueue"
 	"github.com/urfave/cli/v2"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/abis"
@@ -82,7 +83,7 @@ func up(c *cli.Context) error {
 			cfg.L1BlockTime = max(cfg.L1BlockTime, seconds)
 		}
 	}
-	out := c.App.Writer
+	out := logqueue.NewPlain(c.App.Writer)
 	fmt.Fprintln(out, "starting L1, execution clients, op-node, batchers and proposer; data in "+cfg.Dir)
 	return devnet.Run(c.Context, cfg, func(ctx context.Context, d *devnet.Devnet) error {
 		if err := writeKeys(d.GenesisDir(), d.Chains()); err != nil {
@@ -110,7 +111,7 @@ func up(c *cli.Context) error {
 		}
 		watch := d.Watch()
 		defer watch.Stop()
-		line := newStatusLine(out)
+		line := newStatusLine(out, c.App.Writer)
 		defer line.end()
 		for {
 			select {
@@ -207,9 +208,10 @@ type statusLine struct {
 	shown    bool
 }
 
-func newStatusLine(w io.Writer) *statusLine {
+// newStatusLine writes to w, which passes the lines on to a destination.
+func newStatusLine(w, destination io.Writer) *statusLine {
 	s := &statusLine{w: w}
-	if f, ok := w.(*os.File); ok {
+	if f, ok := destination.(*os.File); ok {
 		info, err := f.Stat()
 		s.terminal = err == nil && info.Mode()&os.ModeCharDevice != 0
 	}

@@ -8,6 +8,7 @@ import (
 	"os"
 
 	"github.com/ethereum/go-ethereum/log"
+	"github.com/ethereum/go-ethereum/log/logqueue"
 	"github.com/urfave/cli/v2"
 
 	oplog "github.com/ethereum-optimism/optimism/op-service/log"
@@ -21,6 +22,7 @@ import (
 
 // Run runs the command and returns its exit code.
 func Run(ctx context.Context, args []string, env Env) int {
+	defer logqueue.Flush()
 	return program.Run(ctx, newApp(env).commandLine(), args)
 }
 

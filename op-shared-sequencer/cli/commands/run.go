@@ -1,12 +1,15 @@
 package commands
 
 import (
+	"io"
 	"os"
 	"syscall"
 
+	"github.com/ethereum/go-ethereum/log/logqueue"
 	"github.com/urfave/cli/v2"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/reth"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/inert"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/setup"
 )
 
@@ -38,5 +41,9 @@ func (a *app) runOperator(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return layout.Start(c.Context, a.Out)
+	c.App.ErrWriter = queued(a.Err) // or a failure might not end the process
+	return layout.Start(c.Context, queued(a.Out))
 }
+
+// queued keeps the supervisor from waiting for the reader of its output.
+func queued(out io.Writer) io.Writer { return inert.NewWriter(logqueue.NewPlain(inert.Raw(out))) }

@@ -11,6 +11,7 @@ import (
 	"runtime/debug"
 	"syscall"
 
+	"github.com/ethereum/go-ethereum/log/logqueue"
 	"github.com/urfave/cli/v2"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/dev/command"
@@ -36,6 +37,7 @@ func main() {
 		HideHelpCommand: true, OnUsageError: dev.OnUsageError,
 	}
 	if err := app.RunContext(ctx, os.Args); err != nil {
+		logqueue.Fail()
 		fmt.Fprintln(inert.NewWriter(os.Stderr), "sharedseq-dev:", err)
 		os.Exit(1)
 	}
