@@ -9,5 +9,6 @@
 //   - pinned: remote calls at a named block, or with overrides.
 //   - callfree: which functions of a contract can call nobody.
 //   - ration: how many bytes of answers, and how many running calls, the callers of a public RPC may have at a time.
+//   - unbounded: searches and simulations at a client that would build an answer of any size.
 //   - ethrpc: the proxy that the gateway shares with package wallet.
 package remote

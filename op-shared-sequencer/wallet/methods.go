@@ -29,7 +29,7 @@ type (
 type param = ethrpc.Param
 
 func (s *server) chain(id sequence.ChainID) ethrpc.Chain {
-	return ethrpc.Chain{ID: id, RPC: s.Chains[id], Admit: s.Admit, Tips: s.Tips, Log: s.Log}
+	return ethrpc.Chain{ID: id, RPC: s.Chains[id], Admit: s.Admit, Searches: s.searches, Tips: s.Tips, Log: s.Log}
 }
 
 // here is the chain whose RPC a request came to.

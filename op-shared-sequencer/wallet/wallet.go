@@ -86,6 +86,7 @@ func (l link) CallContext(ctx context.Context, result any, method string, args .
 type server struct {
 	Config
 	sessions *sessions
+	searches *ration.Places // for logs, in parts
 	relayer  *relay.Relayer // signs relays in simulations only
 }
 
@@ -101,7 +102,7 @@ func New(cfg Config) (http.Handler, error) {
 	}
 	terms := ration.Terms{Proxied: cfg.Proxied}
 	cfg.Chains = withPlaces(cfg.Chains, terms)
-	s := &server{cfg, newSessions(cfg.Now), relayer}
+	s := &server{cfg, newSessions(cfg.Now), ration.NewPlaces("wide searches for logs", ethrpc.SearchPlaces, int(ethrpc.MaxAsking()), terms), relayer}
 	r := gethrpc.NewServer()
 	r.SetRecorder(ration.NewAnswers(ration.MaxHeld, terms).Recorder(nil))
 	r.SetBatchLimits(maxBatch, ethrpc.MaxResponse)

@@ -17,6 +17,7 @@ import (
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ration"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/tcp"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -78,6 +79,8 @@ type Chain struct {
 	OwnTimeout bool
 	// Admit refuses a request of an address that has made too many: rpc.API.Admit.
 	Admit func(ctx context.Context, cost int) error
+	// Searches are the places for searches for logs that are made in parts.
+	Searches *ration.Places
 	// Tips returns what the sequencer suggests. nil: fees are the client's.
 	Tips func([]sequence.ChainID) []client.Tips
 	Log  log.Logger

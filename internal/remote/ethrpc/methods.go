@@ -51,5 +51,9 @@ func (at Web3) Sha3(ctx context.Context, data Param) (json.RawMessage, error) {
 }
 
 func (at Eth) GetLogs(ctx context.Context, filter Param) (json.RawMessage, error) {
-	return at(ctx).Pass(ctx, CostSimulate, "eth_getLogs", filter)
+	chain := at(ctx)
+	if err := chain.Admit(ctx, CostSimulate); err != nil {
+		return nil, err
+	}
+	return chain.SearchLogs(ctx, filter)
 }

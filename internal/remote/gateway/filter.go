@@ -14,6 +14,7 @@ import (
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ethrpc"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/unbounded"
 )
 
 const (
@@ -22,14 +23,21 @@ const (
 	maxFilterBytes = 32 << 20
 	// leastFilterBytes is what a small filter counts as, which bounds their number.
 	leastFilterBytes = 2 << 10
+	// gatheringFilterBytes is the same for a filter of logs at a client that gathers its changes without a limit.
+	gatheringFilterBytes = maxFilterBytes / 128
 )
 
 // filters are those that users have made through a chain's gateway. Many are abandoned, so a new one is never refused for lack of
 // room: the one that was polled least recently makes way. That is usually one that the client has forgotten by itself.
 type filters struct {
 	mu    sync.Mutex
-	sizes lru.BasicLRU[filterID, int]
+	known lru.BasicLRU[filterID, filter]
 	bytes int
+}
+
+type filter struct {
+	size     int
+	criteria param // nil for one of blocks
 }
 
 // filterID is in JSON, as clients differ in its type.
@@ -37,53 +45,64 @@ type filterID string
 
 func filterIDOf(id param) filterID { return filterID(*encoded(id)) }
 
-func newFilters() *filters { return &filters{sizes: lru.NewBasicLRU[filterID, int](math.MaxInt)} }
+func newFilters() *filters { return &filters{known: lru.NewBasicLRU[filterID, filter](math.MaxInt)} }
 
-func (f *filters) add(id filterID, size int) {
+func (f *filters) add(id filterID, made filter) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	old, _ := f.sizes.Peek(id)
-	f.sizes.Add(id, size)
-	f.bytes += size - old
+	old, _ := f.known.Peek(id)
+	f.known.Add(id, made)
+	f.bytes += made.size - old.size
 }
 
 func (f *filters) polled(id filterID) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.sizes.Get(id)
+	f.known.Get(id)
+}
+
+// criteriaOf is nil unless a filter of logs is known.
+func (f *filters) criteriaOf(id filterID) param {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	made, _ := f.known.Peek(id)
+	return made.criteria
 }
 
 func (f *filters) remove(id filterID) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	size, _ := f.sizes.Peek(id)
-	f.sizes.Remove(id)
-	f.bytes -= size
+	old, _ := f.known.Peek(id)
+	f.known.Remove(id)
+	f.bytes -= old.size
 }
 
 // inTheWay returns the next filter that has to make way for a new one of some size, or false if there is room.
 func (f *filters) inTheWay(size int) (filterID, bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	id, _, found := f.sizes.GetOldest()
+	id, _, found := f.known.GetOldest()
 	return id, found && f.bytes+size > maxFilterBytes
 }
 
 func (m *eth) NewFilter(ctx context.Context, criteria param) (json.RawMessage, error) {
-	return m.installFilter(ctx, len(*encoded(criteria)), "eth_newFilter", criteria)
+	return m.installFilter(ctx, "eth_newFilter", criteria)
 }
 
 func (m *eth) NewBlockFilter(ctx context.Context) (json.RawMessage, error) {
-	return m.installFilter(ctx, 0, "eth_newBlockFilter")
+	return m.installFilter(ctx, "eth_newBlockFilter", nil)
 }
 
 // installFilter makes room first, so that the client gets no further filter while it removes none. Only requests that run at the
 // same time can exceed the limit.
-func (s *server) installFilter(ctx context.Context, size int, method string, args ...any) (id json.RawMessage, _ error) {
+func (s *server) installFilter(ctx context.Context, method string, criteria param) (id json.RawMessage, _ error) {
 	if err := s.chain.Admit(ctx, ethrpc.CostSimulate); err != nil {
 		return nil, err
 	}
-	size = max(size, leastFilterBytes)
+	size, err := s.sizeOfFilter(ctx, criteria)
+	if err != nil {
+		return nil, err
+	}
 	for old, full := s.filters.inTheWay(size); full; old, full = s.filters.inTheWay(size) {
 		if _, err := s.removeFilter(ctx, old); !clientHasRun(err) {
 			return nil, err
@@ -92,11 +111,44 @@ func (s *server) installFilter(ctx context.Context, size int, method string, arg
 	// If the user hung up meanwhile, the client would have a filter that is not counted.
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
-	if err := s.chain.Ask(ctx, &id, method, args...); err != nil {
+	if err := s.chain.Ask(ctx, &id, method, criteria); err != nil {
 		return nil, err
 	}
-	s.filters.add(filterIDOf(&id), size)
+	s.filters.add(filterIDOf(&id), filter{size, criteria})
 	return id, nil
+}
+
+func (s *server) sizeOfFilter(ctx context.Context, criteria param) (int, error) {
+	if criteria == nil {
+		return leastFilterBytes, nil
+	}
+	gathers, err := unbounded.Logs(ctx, s.chain.Ask)
+	if gathers {
+		return max(len(*criteria), gatheringFilterBytes), nil
+	}
+	return max(len(*criteria), leastFilterBytes), err
+}
+
+var errNoCriteria = errors.New("filter not found: this node has not made it, or has forgotten it: make a new one")
+
+// GetFilterLogs is a search like any other. A client that bounds none must not get the filter, which may have any range.
+func (m *eth) GetFilterLogs(ctx context.Context, id param) (logs json.RawMessage, _ error) {
+	if err := m.chain.Admit(ctx, ethrpc.CostSimulate); err != nil {
+		return nil, err
+	}
+	inParts, err := unbounded.Logs(ctx, m.chain.Ask)
+	if err != nil {
+		return nil, err
+	}
+	if !inParts {
+		err = m.chain.Ask(ctx, &logs, "eth_getFilterLogs", id)
+		return logs, unbounded.ExplainRange(err)
+	}
+	criteria := m.filters.criteriaOf(filterIDOf(id))
+	if criteria == nil {
+		return nil, errNoCriteria
+	}
+	return m.chain.SearchLogs(ctx, criteria)
 }
 
 func (m *eth) UninstallFilter(ctx context.Context, id param) (json.RawMessage, error) {

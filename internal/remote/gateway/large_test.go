@@ -42,8 +42,9 @@ func TestLargeAnswersPass(t *testing.T) {
 	require.Equal(t, []int{fullBlock, fullBlock, fullBlock}, []int{len(single), len(batched), len(onSocket)})
 }
 
-func TestLargeAnswersAreNotHeld(t *testing.T) {
+func TestLargeAnswersNeedNoRoom(t *testing.T) {
 	w, begun := newWorld(t), make(chan struct{})
+	w.link().held.Claim(t.Context()).Overdraw(2 * ration.MaxHeld)
 	const tracer = `"0x1",{"tracer":"callTracer"}`
 	for method, params := range map[string]string{"eth_getLogs": "", "eth_getBlockReceipts": "", "debug_traceBlockByHash": tracer, "debug_traceBlockByNumber": tracer} {
 		w.set(method, textOf(2*ration.SmallAnswer, func() { <-begun }))

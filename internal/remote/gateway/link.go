@@ -46,20 +46,22 @@ var clientsHTTP = &http.Client{Transport: ethrpc.Transport}
 type link struct {
 	chain   ethrpc.Chain // asks through this link
 	url     string
+	running context.Context // ends when the gateway stops
 	pulse   *pulse.Watch
 	waiting chan struct{} // has an element for each request. Each takes a descriptor, and one WebSocket can make any number
 	held    *heldAnswers
 
 	calls, traces *ration.Places
-	// reads are for the methods whose answers can have megabytes, until the client has encoded them. So a user who is slow to take
-	// a streamed one keeps no place. Logs have their own, as a search can be long.
+	// unbounded is the one place for simulations at a client that does not bound their answers.
+	unbounded *ration.Places
+	// reads are for the methods whose answers can have megabytes. Logs have their own, as a search can be long.
 	reads map[string]*ration.Places
 }
 
 func newLink(running context.Context, cfg *Config, id sequence.ChainID) *link {
 	terms, asking := ration.Terms{Proxied: cfg.Proxied, Kind: kindUnknown}, int(ethrpc.MaxAsking())/len(cfg.Clients)
 	l := &link{
-		url: cfg.Clients[id].httpURL, waiting: make(chan struct{}, asking), held: newHeldAnswers(ration.MaxHeld, terms),
+		running: running, url: cfg.Clients[id].httpURL, waiting: make(chan struct{}, asking), held: newHeldAnswers(ration.MaxHeld, terms),
 		calls: ration.NewPlaces("calls", usualPlaces(), asking, terms), traces: ration.NewPlaces("traces and simulations", tracePlaces, asking, terms),
 	}
 	logs := ration.NewPlaces("searches for logs", usualPlaces(), asking, terms)
@@ -67,8 +69,11 @@ func newLink(running context.Context, cfg *Config, id sequence.ChainID) *link {
 	l.reads = map[string]*ration.Places{
 		"eth_getLogs": logs, "eth_getFilterLogs": logs,
 		"eth_getBlockByNumber": blocks, "eth_getBlockByHash": blocks, "eth_getBlockReceipts": blocks, "eth_getTransactionReceipt": blocks,
+		filterChanges: blocks,
 	}
 	l.chain = ethrpc.Chain{ID: id, RPC: l, OwnTimeout: true, Admit: cfg.Sequencer.Admit, Tips: cfg.Tips, Log: cfg.Log}
+	l.chain.Searches = ration.NewPlaces("wide searches for logs", ethrpc.SearchPlaces, asking, terms)
+	l.unbounded = ration.NewPlaces("simulations", 1, asking, ration.Terms{Proxied: true, Kind: kindUnknown})
 	l.pulse = pulse.New(running, cfg.Clock, clientPatience, cfg.Clients[id].ping)
 	return l
 }
@@ -77,7 +82,9 @@ func (c *Client) ping(ctx context.Context) { _ = c.CallContext(ctx, nil, "eth_bl
 
 // CallContext returns the client's own errors as they are.
 func (l *link) CallContext(ctx context.Context, out any, method string, args ...any) error {
-	return l.explain(method, l.guard(ctx, func(asking context.Context) error { return l.call(asking, ctx, out, method, args) }))
+	asked, answered := l.outlasting(ctx, method)
+	defer answered()
+	return l.explain(method, l.guard(asked, func(asking context.Context) error { return l.call(asking, ctx, out, method, args) }))
 }
 
 // guard applies the chain's limits to a request.
@@ -117,35 +124,6 @@ func (l *link) explain(method string, err error) error {
 		kind = kindClientRefuses
 	}
 	return tryAgain(kind, client.CodeUnavailable, "%v", l.chain.Public(method, err))
-}
-
-// call makes a request within asking, for a user's call that lasts as long as ctx.
-func (l *link) call(asking, ctx context.Context, out any, method string, args []any) error {
-	user, id := streamTo(ctx, method)
-	body, err := appendRequest(nil, id, method, args)
-	if err != nil {
-		return err
-	}
-	var response *http.Response
-	err = l.reads[method].Do(ctx, func() (err error) {
-		response, err = l.post(asking, body) //nolint:bodyclose // below
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	defer response.Body.Close()
-	text, err := readPart(response.Body)
-	if err == nil && len(text) == ration.SmallAnswer {
-		if user != nil {
-			return user.stream(io.MultiReader(bytes.NewReader(text), response.Body))
-		}
-		text, err = l.held.readRest(asking, ctx, method, text, response.Body)
-	}
-	if err != nil {
-		return err
-	}
-	return decodeAnswer(text, out)
 }
 
 func appendRequest(body []byte, id json.RawMessage, method string, args []any) ([]byte, error) {

@@ -35,8 +35,12 @@ func inPlace(ctx context.Context, in *ration.Places, read func() local) (out loc
 // unabandoned is for a request that the client goes on with when its user has left: a trace, or any call on the engine's shared
 // connection. The gateway waits for the answer all the same, or callers who hang up would have any number of places.
 func (s *server) unabandoned(ctx context.Context) (context.Context, func()) {
+	return unabandoned(ctx, s.running)
+}
+
+func unabandoned(ctx, running context.Context) (context.Context, func()) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	forget := context.AfterFunc(s.running, cancel)
+	forget := context.AfterFunc(running, cancel)
 	return ctx, func() {
 		forget()
 		cancel()

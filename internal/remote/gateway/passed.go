@@ -109,10 +109,6 @@ func (m *eth) GetUncleByBlockHashAndIndex(ctx context.Context, hash, index param
 	return m.chain.Read(ctx, "eth_getUncleByBlockHashAndIndex", hash, index)
 }
 
-func (m *eth) GetFilterLogs(ctx context.Context, id param) (json.RawMessage, error) {
-	return m.chain.Pass(ctx, ethrpc.CostSimulate, "eth_getFilterLogs", id)
-}
-
 func (m *eth) CreateAccessList(ctx context.Context, call, block, state param) (out json.RawMessage, _ error) {
 	if err := m.chain.Admit(ctx, ethrpc.CostSimulate); err != nil {
 		return nil, err

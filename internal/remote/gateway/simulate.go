@@ -1,11 +1,14 @@
 package gateway
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/ethereum/go-ethereum/common/hexutil"
@@ -15,6 +18,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/messages/relays"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ethrpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/unbounded"
 )
 
 func encoded(decoded any) param {
@@ -47,6 +51,53 @@ func notSearched(err error) error {
 	return ethrpc.Invalid("the gateway cannot look for calls to other chains in this request: give it in the standard form (%v)", err)
 }
 
+// simulateWithin is heavily for the calls of eth_simulateV1 or eth_callMany. A client that does not bound their answers gets only
+// few calls, and one request at a time.
+func (s *server) simulateWithin(ctx context.Context, request param, answer func() (json.RawMessage, error)) (json.RawMessage, error) {
+	return s.heavily(ctx, func() (out json.RawMessage, _ error) {
+		needsCheck, err := unbounded.Simulations(ctx, s.chain.Ask)
+		if err != nil {
+			return nil, err
+		}
+		if !needsCheck {
+			return answer()
+		}
+		limits, err := gasLimitsOf(request)
+		if err != nil {
+			return nil, ethrpc.Invalid("invalid argument 0: %v", err)
+		}
+		if err := unbounded.CheckSimulation(limits); err != nil {
+			return nil, err
+		}
+		err = s.link.unbounded.Do(ctx, func() (err error) {
+			out, err = answer()
+			return err
+		})
+		return out, err
+	})
+}
+
+// gasLimitsOf returns those of the calls in the first param of either method.
+func gasLimitsOf(request param) (limits []uint64, err error) {
+	type calls []struct{ Gas *hexutil.Uint64 }
+	var given struct {
+		Blocks []struct{ Calls, Transactions calls } `json:"blockStateCalls"`
+	}
+	switch {
+	case request == nil:
+	case bytes.HasPrefix(*request, []byte("[")):
+		err = json.Unmarshal(*request, &given.Blocks)
+	default:
+		err = json.Unmarshal(*request, &given)
+	}
+	for _, block := range given.Blocks {
+		for _, call := range slices.Concat(block.Calls, block.Transactions) {
+			limits = append(limits, uint64(*cmp.Or(call.Gas, new(hexutil.Uint64))))
+		}
+	}
+	return limits, err
+}
+
 // heavily counts a user's trace or simulation, and has it answered within a place.
 func (s *server) heavily(ctx context.Context, answer func() (json.RawMessage, error)) (out json.RawMessage, _ error) {
 	if err := s.chain.Admit(ctx, ethrpc.CostSimulate); err != nil {
@@ -62,7 +113,7 @@ func (s *server) heavily(ctx context.Context, answer func() (json.RawMessage, er
 
 // SimulateV1 is the client's, unless a call reaches another chain.
 func (m *eth) SimulateV1(ctx context.Context, options, block param) (any, error) {
-	local, err := m.heavily(ctx, func() (json.RawMessage, error) { return m.simulateV1(ctx, options, block) })
+	local, err := m.simulateWithin(ctx, options, func() (json.RawMessage, error) { return m.simulateV1(ctx, options, block) })
 	isRemote := errors.Is(err, errNotFollowed)
 	mayBeRemote := relays.LacksFunds(err) && m.Pool.Brackets(m.chain.ID) // an earlier call may bring the ether from another chain
 	if !isRemote && !mayBeRemote {
@@ -112,7 +163,7 @@ func (m *eth) simulateV1(ctx context.Context, options, block param) (out json.Ra
 
 // CallMany is op-reth's. Its results have no gas, so simulateV1 finds the remote calls whose reverts a contract hides.
 func (m *eth) CallMany(ctx context.Context, bundles, at, state param) (json.RawMessage, error) {
-	return m.heavily(ctx, func() (json.RawMessage, error) { return m.callMany(ctx, bundles, at, state) })
+	return m.simulateWithin(ctx, bundles, func() (json.RawMessage, error) { return m.callMany(ctx, bundles, at, state) })
 }
 
 func (m *eth) callMany(ctx context.Context, bundles, at, state param) (out json.RawMessage, _ error) {

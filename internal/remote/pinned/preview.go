@@ -18,6 +18,11 @@ const maxPreviewWork = 3 * synccall.MaxReadGas
 // ErrPreviewTooLarge is an Answer.Refused.
 var ErrPreviewTooLarge = fmt.Errorf("following the calls to other chains takes more than %d gas: preview fewer calls", maxPreviewWork)
 
+// maxPreviewSize bounds the JSON of a preview's outputs and logs, as our op-geth bounds a simulation's.
+const maxPreviewSize = 16 << 20
+
+var errLargeAnswer = fmt.Errorf("the outputs and logs of the calls have more than %d MiB: preview fewer calls", maxPreviewSize>>20)
+
 // Preview runs calls in a row, as transactions of the home chain's blocks after a View. Each finds what the earlier ones have done
 // on all chains. None pays for gas.
 type Preview struct {
@@ -45,6 +50,16 @@ type Outcome struct {
 	Logs []*types.Log // of the home chain
 }
 
+// size is about that of its JSON.
+func (o Outcome) size() int {
+	const logFields, topic = 330, 69
+	size := 2*len(o.ReturnData) + len(o.Reason)
+	for _, log := range o.Logs {
+		size += logFields + topic*len(log.Topics) + 2*len(log.Data)
+	}
+	return size
+}
+
 // Query runs the preview. It takes only the home chain from q, and says only whether any call is remote, or why there is no result.
 func (p *Preview) Query(ctx context.Context, q synccall.Query) (*synccall.Answer, error) {
 	w := newWorld(p.View, q.Chain)
@@ -57,7 +72,7 @@ func (p *Preview) run(ctx context.Context, w *world) (*synccall.Answer, error) {
 	if err != nil {
 		return nil, err
 	}
-	all := new(synccall.Answer)
+	all, size := new(synccall.Answer), 0
 	for i := range p.Blocks {
 		next := &p.Blocks[i]
 		w.ahead++
@@ -75,6 +90,9 @@ func (p *Preview) run(ctx context.Context, w *world) (*synccall.Answer, error) {
 			out, err := w.transact(ctx, home, call)
 			if err != nil {
 				return nil, err
+			}
+			if size += out.size(); size > maxPreviewSize {
+				return nil, errLargeAnswer
 			}
 			next.Header.GasUsed += out.GasUsed
 			next.Outcomes = append(next.Outcomes, out)
