@@ -10,7 +10,7 @@
 //   - credit: who may have unpaid work done.
 //   - walletqueue: which wallet's transaction a leader searches next, and who answers for a miss. No I/O.
 //   - quotes: the going tips and the budgets' levels, from operators to followers.
-//   - intake: the allowances for large requests and bundles.
+//   - intake: the allowance for large bundles.
 //   - throttle: the batcher's limits, from followers to leaders.
 //   - bundlegossip: how operators pass bundles on.
 //   - fullpool: all that the makers of slots need of the bundle pool, and the adapter for another program's pool.

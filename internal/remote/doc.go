@@ -8,6 +8,7 @@
 //   - gateway: each chain's Ethereum RPC.
 //   - pinned: remote calls at a named block, or with overrides.
 //   - callfree: which functions of a contract can call nobody.
+//   - door: what a public request passes before it is parsed.
 //   - ration: how many bytes of answers, and how many running calls, the callers of a public RPC may have at a time.
 //   - unbounded: searches and simulations at a client that would build an answer of any size.
 //   - ethrpc: the proxy that the gateway shares with package wallet.

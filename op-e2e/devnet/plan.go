@@ -112,17 +112,18 @@ type tuning struct {
 	RelaySenderGas uint64         `json:"relaySenderGas"`
 	RelayBudget    float64        `json:"relayBudget,omitempty"`
 	RPCTrusted     []netip.Prefix `json:"rpcTrusted,omitempty"`
+	RPCProxies     []netip.Prefix `json:"rpcProxies,omitempty"`
 }
 
 func tuningOf(s *config.SharedSequencer) tuning {
-	return tuning{s.ChainGrace, s.FillLead, s.SealLead, s.Subblocks, s.Bundles, s.Agreement.TimeoutPropose, s.Agreement.TimeoutVote, s.RPCRate, s.Relays.SlotGas, s.Relays.SenderGas, s.RelayBudget, s.RPCTrusted}
+	return tuning{s.ChainGrace, s.FillLead, s.SealLead, s.Subblocks, s.Bundles, s.Agreement.TimeoutPropose, s.Agreement.TimeoutVote, s.RPCRate, s.Relays.SlotGas, s.Relays.SenderGas, s.RelayBudget, s.RPCTrusted, s.RPCProxies}
 }
 
 func (t *tuning) apply(s *config.SharedSequencer) {
 	s.ChainGrace, s.FillLead, s.SealLead, s.Subblocks, s.Bundles = t.ChainGrace, t.FillLead, t.SealLead, t.Subblocks, t.Bundles
 	s.Agreement.TimeoutPropose, s.Agreement.TimeoutVote = t.TimeoutPropose, t.TimeoutVote
 	s.RPCRate, s.Relays.SlotGas, s.Relays.SenderGas, s.RelayBudget = t.RPCRate, t.RelaySlotGas, t.RelaySenderGas, t.RelayBudget
-	s.RPCTrusted = t.RPCTrusted
+	s.RPCTrusted, s.RPCProxies = t.RPCTrusted, t.RPCProxies
 }
 
 // plans lays out all operators, then those that join, then followers: directories, ports, keys, who knows whom.

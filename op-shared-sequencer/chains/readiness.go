@@ -218,6 +218,8 @@ type Status struct {
 	Ahead bool
 	// Unfollowed is how many blocks L1 has replaced that the client cannot take back.
 	Unfollowed uint64
+	// Working says that a slot needs its engine at this moment.
+	Working bool
 	// Gas is what its blocks have time for, and their target.
 	Gas timelimit.Gas
 }
@@ -226,6 +228,7 @@ type Status struct {
 func (c *Chain) Status(why Reason) Status {
 	out := Status{Chain: c.ID, Member: c.Member.Load(), Reason: why, BlockTime: c.Rollup.BlockTime, Gas: c.Blocks.Gas()}
 	out.LeftOut = out.Member && c.LeftOut.Load()
+	out.Working = c.watched.working()
 	if d := c.Driver(); d != nil {
 		at := d.snapshot()
 		out.Head, out.Unsafe, out.LocalSafe, out.Safe, out.Finalized = d.Head(), at.unsafe, at.localSafe, at.safe, at.finalized

@@ -83,18 +83,15 @@ type Config struct {
 	DefaultSlots uint64
 	// MaxSimulations is how many simulations may run at a time. Further ones wait, and are then refused as busy.
 	MaxSimulations int
-	// Credit orders the simulations that wait, and bounds the bytes of large requests and bundles. nil: arrival orders them, and there is no bound.
+	// Credit orders the simulations that wait, and bounds the bytes of large bundles. nil: arrival orders them, and there is no bound.
 	Credit *credit.Book
 	// Intake is the allowance for large bundles, if gossip uses it too. nil: the API makes its own.
 	Intake *intake.Bundles
 	// SimulationTime is how long a simulation may take.
 	SimulationTime time.Duration
-	// Rate is how many requests an IP address may make in a second, and Burst how many at once.
-	// Expensive requests count more, see admit. Without a rate there is no limit, and none for
-	// loopback addresses.
-	Rate  float64
-	Burst int
-	Now   func() time.Time // nil: time.Now
+	// Proxied says that users share the address of a proxy, which limits them.
+	Proxied bool
+	Now     func() time.Time // nil: time.Now
 	// Chains are the chains of the set.
 	Chains []sequence.ChainID
 	// Refunds is the policy by which gas is given back. nil: none is.
@@ -130,13 +127,10 @@ type API struct {
 	status      StatusSource
 	agreement   Agreement
 	feed        Feed
-	limits      *limits
 	simulations *credit.Queue
 	slotReads   chan struct{}
-	unpaid      *credit.Shared // simulations
-	requests    *intake.Requests
+	unpaid      *credit.Shared  // simulations
 	encoding    *ration.Answers // bundles that are asked for
-	inFlight    inFlight
 }
 
 // NewAPI makes the namespace.
@@ -171,11 +165,10 @@ func NewAPI(cfg Config, pool Pool, simulator Simulator, status StatusSource, agr
 	}
 	a := &API{
 		cfg: cfg, pool: measuring(pool), simulator: simulator, status: status, agreement: agreement, feed: feed, slotReads: make(chan struct{}, maxSlotReads),
-		limits: newLimits(cfg.Rate, cfg.Burst), unpaid: credit.NewShared(cfg.Now),
+		unpaid:      credit.NewShared(cfg.Now),
 		simulations: credit.NewQueue(cfg.MaxSimulations, waitingSimulations*cfg.MaxSimulations),
-		encoding:    ration.NewAnswers(ration.MaxHeld, ration.Terms{Proxied: cfg.Rate <= 0}),
+		encoding:    ration.NewAnswers(ration.MaxHeld, ration.Terms{Proxied: cfg.Proxied}),
 	}
-	a.requests = intake.NewRequests(cfg.Credit, cfg.Now, a.countBytes)
 	return a, nil
 }
 
@@ -204,9 +197,6 @@ type methods struct{ api *API }
 // "mayRevert": true reverts, the bundle goes on. A relay step executes, on its chain, the L2ToL2
 // messages that the items before it have sent there.
 func (m *methods) SendBundle(ctx context.Context, args BundleArgs) (*SendResult, error) {
-	if err := m.api.Admit(ctx, costSend); err != nil {
-		return nil, err
-	}
 	b, err := m.api.bundle(&args)
 	if err != nil {
 		return nil, err
@@ -219,7 +209,7 @@ func (m *methods) SendBundle(ctx context.Context, args BundleArgs) (*SendResult,
 	return sent, nil
 }
 
-// Send adds a bundle whose request was admitted.
+// Send adds a bundle to the pool.
 func (a *API) Send(b *sequence.Bundle) (*SendResult, error) { return a.SendMeasured(b, nil) }
 
 // SendMeasured is Send with the measure of a wallet transaction, or nil. Only a pool with the method AddMeasured gets the measure.
@@ -237,9 +227,6 @@ func (a *API) SendMeasured(b *sequence.Bundle, measure *fees.Measure) (*SendResu
 //	params: [{"bundleHash": "0x…", "signature": "0x…"}]   // EIP-191, over "Cancel bundle 0x…"
 //	result: BundleStatus
 func (m *methods) CancelBundle(ctx context.Context, args CancelArgs) (*BundleStatus, error) {
-	if err := m.api.Admit(ctx, costSend); err != nil {
-		return nil, err
-	}
 	m.api.awaitKnown(ctx, args.BundleHash)
 	if err := m.api.pool.Cancel(args.BundleHash, args.Signature); err != nil {
 		return nil, toRPC(m.unread(args.BundleHash, err))
@@ -254,9 +241,6 @@ func (m *methods) CancelBundle(ctx context.Context, args CancelArgs) (*BundleSta
 //	params: ["0x…"]
 //	result: Bundle
 func (m *methods) GetBundle(ctx context.Context, param hashParam) (*Bundle, error) {
-	if err := m.api.Admit(ctx, costRead); err != nil {
-		return nil, err
-	}
 	hash := common.Hash(param)
 	m.api.awaitKnown(ctx, hash)
 	e, ok := m.api.pool.Get(hash)
@@ -286,9 +270,6 @@ func (m *methods) GetBundle(ctx context.Context, param hashParam) (*Bundle, erro
 //	params: ["0x…"]
 //	result: BundleStatus
 func (m *methods) BundleStatus(ctx context.Context, hash hashParam) (*BundleStatus, error) {
-	if err := m.api.Admit(ctx, costRead); err != nil {
-		return nil, err
-	}
 	m.api.awaitKnown(ctx, common.Hash(hash))
 	return m.statusOf(common.Hash(hash))
 }
@@ -307,9 +288,6 @@ func (m *methods) statusOf(hash common.Hash) (*BundleStatus, error) {
 //	params: as sharedseq_sendBundle, then optionally {"trace": true}
 //	result: Simulation
 func (m *methods) SimulateBundle(ctx context.Context, args BundleArgs, opts *client.SimulateOptions) (*Simulation, error) {
-	if err := m.api.Admit(ctx, costSimulate); err != nil {
-		return nil, err
-	}
 	b, err := m.api.bundle(&args)
 	if err != nil {
 		return nil, err
@@ -350,9 +328,6 @@ func (m *methods) SimulateBundle(ctx context.Context, args BundleArgs, opts *cli
 //	params: []
 //	result: [client.Tips, …]
 func (m *methods) SuggestTips(ctx context.Context) ([]client.Tips, error) {
-	if err := m.api.Admit(ctx, costRead); err != nil {
-		return nil, err
-	}
 	if m.api.cfg.Tips == nil {
 		return nil, toRPC(ErrUnavailable)
 	}
@@ -364,9 +339,6 @@ func (m *methods) SuggestTips(ctx context.Context) ([]client.Tips, error) {
 //	params: []
 //	result: Status
 func (m *methods) Status(ctx context.Context) (*Status, error) {
-	if err := m.api.Admit(ctx, costRead); err != nil {
-		return nil, err
-	}
 	s, err := m.api.status.Status(ctx)
 	if err != nil {
 		return nil, toRPC(err)
@@ -382,9 +354,6 @@ func (m *methods) Status(ctx context.Context) (*Status, error) {
 //	params: ["0x8"]           // how many turns, 1 to 256
 //	result: [Turn, …]
 func (m *methods) LeaderSchedule(ctx context.Context, n input.Number) ([]Turn, error) {
-	if err := m.api.Admit(ctx, costRead); err != nil {
-		return nil, err
-	}
 	if n == 0 || n > MaxTurns {
 		return nil, invalidParams("%d turns, expected 1 to %d", n, MaxTurns)
 	}
@@ -396,9 +365,6 @@ func (m *methods) LeaderSchedule(ctx context.Context, n input.Number) ([]Turn, e
 //	params: []
 //	result: Operators
 func (m *methods) Operators(ctx context.Context) (*Operators, error) {
-	if err := m.api.Admit(ctx, costRead); err != nil {
-		return nil, err
-	}
 	o, err := m.api.agreement.Operators()
 	if err != nil {
 		return nil, toRPC(err)
@@ -412,9 +378,6 @@ func (m *methods) Operators(ctx context.Context) (*Operators, error) {
 //	params: []
 //	result: Protocol
 func (m *methods) Protocol(ctx context.Context) (*client.Protocol, error) {
-	if err := m.api.Admit(ctx, costRead); err != nil {
-		return nil, err
-	}
 	if m.api.cfg.Protocol == nil {
 		return nil, toRPC(ErrUnavailable)
 	}
@@ -426,9 +389,6 @@ func (m *methods) Protocol(ctx context.Context) (*client.Protocol, error) {
 //	params: []
 //	result: client.Registry
 func (m *methods) Registry(ctx context.Context) (*client.Registry, error) {
-	if err := m.api.Admit(ctx, costRead); err != nil {
-		return nil, err
-	}
 	if m.api.cfg.Registry == nil {
 		return &client.Registry{Seats: []client.Seat{}}, nil
 	}
@@ -441,9 +401,6 @@ func (m *methods) Registry(ctx context.Context) (*client.Registry, error) {
 //	params: []
 //	result: Evidence
 func (m *methods) Evidence(ctx context.Context) (*Evidence, error) {
-	if err := m.api.Admit(ctx, costRead); err != nil {
-		return nil, err
-	}
 	e, err := m.api.agreement.Evidence()
 	if err != nil {
 		return nil, toRPC(err)
@@ -457,9 +414,6 @@ func (m *methods) Evidence(ctx context.Context) (*Evidence, error) {
 //	params: ["0x…"]           // operators.SignedChange, RLP
 //	result: "0x…"             // the change's ID
 func (m *methods) SubmitChange(ctx context.Context, data dataParam) (*common.Hash, error) {
-	if err := m.api.Admit(ctx, costSend); err != nil {
-		return nil, err
-	}
 	c, err := operators.DecodeSignedChange(data)
 	if err != nil {
 		return nil, toRPC(err)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/overload"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 )
 
@@ -38,11 +39,6 @@ func (a *API) awaitEnd(ctx context.Context, hash common.Hash) {
 func await(ctx context.Context, most time.Duration, done func() bool) {
 	ctx, cancel := context.WithTimeout(ctx, most)
 	defer cancel()
-	for !done() {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(awaitEvery):
-		}
+	for !done() && overload.Sleep(ctx, awaitEvery) {
 	}
 }

@@ -52,9 +52,6 @@ func noCertificate(kind, format string, args ...any) error {
 //	params: [{"height" | "slot" | "bundleHash" | "txHash" and "chainId": …, "since": "0x0"}]
 //	result: client.Certified
 func (m *methods) Certificate(ctx context.Context, args client.CertificateArgs) (*client.Certified, error) {
-	if err := m.api.Admit(ctx, costRead); err != nil {
-		return nil, err
-	}
 	if err := args.Check(); err != nil {
 		return nil, invalidParams("%v", err)
 	}
@@ -83,9 +80,6 @@ func (a *API) certified(ctx context.Context, args client.CertificateArgs) (out *
 	}
 	if err != nil || args.Since == nil || *args.Since >= out.Certificate.Signers.Epoch {
 		return out, err
-	}
-	if err := a.Admit(ctx, costSend); err != nil {
-		return nil, err
 	}
 	for epoch := *args.Since; epoch < out.Certificate.Signers.Epoch && len(out.HandOvers) < client.MaxHandOvers; epoch++ {
 		c, err := from.HandOver(uint64(epoch))
@@ -124,9 +118,6 @@ func (a *API) certifiedSlot(ctx context.Context, args client.CertificateArgs) (*
 	last, _, _ := from.Ledger.Last()
 	if newest, sealed, _ := from.Certified(); slot == last && sealed > newest || slot > last && slot+1 >= a.pool.Slot() {
 		return nil, noCertificate(client.KindPending, "slot %d has no certificate yet", slot)
-	}
-	if err := a.Admit(ctx, costSimulate); err != nil {
-		return nil, err
 	}
 	select {
 	case a.slotReads <- struct{}{}:

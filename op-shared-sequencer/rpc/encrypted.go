@@ -29,9 +29,6 @@ type Lane interface {
 //	params: []
 //	result: client.EncryptionKey
 func (m *methods) EncryptionKey(ctx context.Context) (*client.EncryptionKey, error) {
-	if err := m.api.Admit(ctx, costRead); err != nil {
-		return nil, err
-	}
 	k, s, err := m.api.cfg.Lane.Key()
 	if err != nil {
 		return nil, toRPC(err)
@@ -85,9 +82,6 @@ func NewEncryptionKey(k *lane.Key, s *lane.State) *client.EncryptionKey {
 //	params: ["0x…"]           // envelope.Envelope, RLP
 //	result: as sharedseq_sendBundle
 func (m *methods) SendEncryptedBundle(ctx context.Context, data dataParam) (*SendResult, error) {
-	if err := m.api.Admit(ctx, costSend); err != nil {
-		return nil, err
-	}
 	h, err := m.api.cfg.Lane.Add(data)
 	if err != nil && !errors.Is(err, lane.ErrKnown) {
 		return nil, toRPC(err)

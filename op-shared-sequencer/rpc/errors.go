@@ -13,9 +13,6 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 )
 
-// codeRateBefore is the code of earlier versions for CodeRate. It is in the error's data.
-const codeRateBefore = -38113
-
 // poolCodes has the codes of the pool's errors, except for *bundlepool.InvalidError.
 var poolCodes = []struct {
 	err  error

@@ -2,7 +2,6 @@ package rpc
 
 import (
 	"errors"
-	"net/http"
 
 	"github.com/ethereum/go-ethereum/common"
 
@@ -10,23 +9,6 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
-
-// LargeRequests is a middleware for the API's server, and for its other handlers. It holds large requests back, or refuses
-// them, before anything parses them. Without Config.Credit it does nothing.
-func (a *API) LargeRequests(next http.Handler) http.Handler {
-	if a.cfg.Credit == nil {
-		return next
-	}
-	return a.requests.Handler(next)
-}
-
-// countBytes counts the size of a request as calls of its address. It leaves room for what the method itself costs.
-func (a *API) countBytes(remote string, calls int) error {
-	if a.limits == nil {
-		return nil
-	}
-	return a.limits.admit(remote, min(calls, a.limits.burst-costSimulate), a.cfg.Now())
-}
 
 // takeIn adds a bundle to the pool, if there is allowance or credit for its bytes.
 func (a *API) takeIn(b *sequence.Bundle, measure *fees.Measure) (common.Hash, error) {

@@ -49,38 +49,3 @@ func TestLargeBundlesNeedAllowanceOrCredit(t *testing.T) {
 	require.NoError(t, send(size))
 	require.ErrorContains(t, send(size), "credit does not cover")
 }
-
-func TestLargeRequestsCountForTheirAddress(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
-		began := time.Now()
-		still := func() time.Time { return began }
-		api, err := NewAPI(Config{SlotSeconds: 1, Credit: credit.NewBook(still), Now: still, Rate: 10, Burst: 40}, nil, nil, nil, nil, nil)
-		require.NoError(t, err)
-		server := api.LargeRequests(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
-		post := func(from string) int {
-			r, w := httptest.NewRequest(http.MethodPost, "/", strings.NewReader(strings.Repeat(" ", 1<<20))), httptest.NewRecorder()
-			r.RemoteAddr = from
-			server.ServeHTTP(w, r)
-			return w.Code
-		}
-		require.Equal(t, http.StatusOK, post("192.0.2.1:1"), "although it is more than the burst")
-		require.NoError(t, api.limits.admit("192.0.2.1:1", costSimulate, began), "its method is admitted too")
-		require.Equal(t, http.StatusTooManyRequests, post("192.0.2.1:1"))
-		require.Equal(t, http.StatusOK, post("192.0.2.2:1"))
-	})
-}
-
-// The middleware takes over a socket's connection, which upstream's handler has wrapped for its logs and metrics.
-func TestSocketsWorkBehindLargeRequests(t *testing.T) {
-	status := &fakeStatus{status: &Status{Slot: 3}}
-	api, err := NewAPI(Config{SlotSeconds: 1, Credit: credit.NewBook(time.Now)}, nil, nil, status, new(fakeAgreement), nil)
-	require.NoError(t, err)
-	server := httptest.NewServer(newHandler(t, api, oprpc.WithWebsocketEnabled(), oprpc.WithMiddleware(api.LargeRequests)))
-	defer server.Close()
-	socket, err := Dial(t.Context(), strings.Replace(server.URL, "http", "ws", 1))
-	require.NoError(t, err)
-	defer socket.Close()
-	got, err := socket.Status(t.Context())
-	require.NoError(t, err)
-	require.EqualValues(t, 3, got.Slot)
-}

@@ -22,9 +22,6 @@ import (
 //	params: [Intent]
 //	result: {"bundleHash": "0x…", "expirySlot": "0x65f0c1a0"}
 func (m *methods) SendIntent(ctx context.Context, in intent.Intent) (*SendResult, error) {
-	if err := m.api.Admit(ctx, costSend); err != nil {
-		return nil, err
-	}
 	in = *in.OnWire()
 	if err := in.Check(); err != nil {
 		return nil, invalidParams("intent: %v", err)
@@ -38,9 +35,6 @@ func (m *methods) SendIntent(ctx context.Context, in intent.Intent) (*SendResult
 //	params: [Intent], of which user and calls suffice; then optionally {"trace": true}
 //	result: IntentSimulation
 func (m *methods) SimulateIntent(ctx context.Context, in intent.Intent, opts *client.SimulateOptions) (*client.IntentSimulation, error) {
-	if err := m.api.Admit(ctx, costSimulate); err != nil {
-		return nil, err
-	}
 	in = *in.OnWire()
 	namesGas := in.Gas != 0
 	t, items, err := m.api.estimate(ctx, &in)
@@ -71,9 +65,6 @@ func (m *methods) SimulateIntent(ctx context.Context, in intent.Intent, opts *cl
 func (m *methods) Call(ctx context.Context, args client.CallArgs) (hexutil.Bytes, error) {
 	if args.Version == 2 {
 		return m.api.callAsAccount(ctx, args)
-	}
-	if err := m.api.Admit(ctx, costSimulate); err != nil {
-		return nil, err
 	}
 	if args.Version > 2 {
 		return nil, invalidParams("version is %d, expected 1 or 2", args.Version)

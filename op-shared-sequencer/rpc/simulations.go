@@ -11,6 +11,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/credit"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/overload"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -79,6 +80,7 @@ func (a *API) awaitSlot(ctx context.Context, between betweenSlots) func(context.
 	period := time.Duration(min(between.Period(), maxSlotWait)) * time.Second
 	ctx, cancel := context.WithTimeout(ctx, period+a.cfg.SimulationTime)
 	defer cancel()
+	defer overload.Pause(ctx)()
 	return between.Await(ctx)
 }
 
@@ -95,10 +97,8 @@ func (a *API) Query(ctx context.Context, q synccall.Query) (*synccall.Answer, er
 	}
 	var payer common.Address // anybody can name a sender
 	job := simulation{from: q.Call.From, sent: q.Sent, patience: a.cfg.SimulationTime}
-	if q.Sent { // its request is counted, and goes on without an answer
+	if q.Sent { // it goes on without an answer
 		payer, job.patience = q.Call.From, job.patience/40
-	} else if err := a.Admit(ctx, costSimulate); err != nil {
-		return nil, err
 	}
 	job.declared, job.most = credit.Work{payer: queryGas}, credit.Work{payer: intent.Work(intent.MaxGas)}
 	return limited(ctx, a, job,
@@ -116,7 +116,7 @@ type simulation struct {
 
 // user is who takes turns with others: the IP address, or the account where users share one.
 func (a *API) user(ctx context.Context, from common.Address) string {
-	if source, ok := stream.Source(gethrpc.PeerInfoFromContext(ctx).RemoteAddr); ok && a.limits != nil {
+	if source, ok := stream.Source(gethrpc.PeerInfoFromContext(ctx).RemoteAddr); ok && !a.cfg.Proxied {
 		return source.String()
 	}
 	return from.Hex()
@@ -130,11 +130,15 @@ func limited[T any](ctx context.Context, a *API, job simulation, run func(contex
 	defer cancel()
 	patient, cancel := context.WithTimeout(waiting, job.patience)
 	defer cancel()
+	resume := overload.Pause(ctx)
 	settle, err := a.unpaid.Reserve(patient, fmt.Sprint(a.user(ctx, job.from), job.sent), uncovered)
 	if err != nil {
+		resume()
 		return nil, &Error{Code: CodeBusy, Message: "busy: simulations that no credit covers have used up their allowance; try again, or with lower gas limits"}
 	}
-	if err := a.simulations.Enter(waiting, uncovered); err != nil {
+	err = a.simulations.Enter(waiting, uncovered)
+	resume()
+	if err != nil {
 		settle(0, 0)
 		return nil, &Error{Code: CodeBusy, Message: fmt.Sprintf("busy: %d simulations are running; try again, or with lower gas limits", a.cfg.MaxSimulations)}
 	}

@@ -123,9 +123,6 @@ func (m *subscriptions) subscribe(ctx context.Context, notifications func(*strea
 	if !ok {
 		return nil, gethrpc.ErrNotificationsUnsupported
 	}
-	if err := m.api.Admit(ctx, costSubscribe); err != nil {
-		return nil, err
-	}
 	feed, err := m.api.feed.Subscribe(gethrpc.PeerInfoFromContext(ctx).RemoteAddr)
 	if err != nil {
 		return nil, &Error{Code: CodeSubscription, Message: err.Error()}

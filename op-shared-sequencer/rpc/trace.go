@@ -44,9 +44,6 @@ func (m *methods) TraceTransaction(ctx context.Context, hash hashParam) (*client
 
 // Trace returns the execution that a transaction belongs to. It counts as a simulation for the caller's rate.
 func (a *API) Trace(ctx context.Context, hash common.Hash) (*client.Execution, error) {
-	if err := a.Admit(ctx, costSimulate); err != nil {
-		return nil, err
-	}
 	if a.cfg.Execution == nil {
 		return nil, toRPC(ErrUnavailable)
 	}

@@ -59,13 +59,15 @@ const (
 	Verifier Kind = "verifier"
 	// HandOver: a solo operator with the settings of a set does not sequence until its peers have answered.
 	HandOver Kind = "hand_over"
+	// Overload: this node refuses some of its users' requests, so that blocks stay on time.
+	Overload Kind = "overload"
 )
 
 // Kinds are all there are. Each has an alert.
 func Kinds() []Kind {
 	return []Kind{
 		Disk, L1, SecondClient, Behind, Upgrade, External, Registry, Signing, Endpoint, Beacon, Derivation, Relay, Relayer, Origins, Clock, SlowChain, Signer,
-		ChainAhead, Gateway, Certificate, Verifier, HandOver,
+		ChainAhead, Gateway, Certificate, Verifier, HandOver, Overload,
 	}
 }
 

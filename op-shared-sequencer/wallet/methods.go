@@ -29,7 +29,7 @@ type (
 type param = ethrpc.Param
 
 func (s *server) chain(id sequence.ChainID) ethrpc.Chain {
-	return ethrpc.Chain{ID: id, RPC: s.Chains[id], Admit: s.Admit, Searches: s.searches, Tips: s.Tips, Log: s.Log}
+	return ethrpc.Chain{ID: id, RPC: s.Chains[id], Searches: s.searches, Tips: s.Tips, Log: s.Log}
 }
 
 // here is the chain whose RPC a request came to.
@@ -93,18 +93,12 @@ func (m *ethMethods) GetTransactionCount(ctx context.Context, account common.Add
 	if !ethrpc.Names(block, gethrpc.PendingBlockNumber) {
 		return m.here(ctx).Read(ctx, "eth_getTransactionCount", account, block)
 	}
-	if err := m.Admit(ctx, ethrpc.CostRead); err != nil {
-		return nil, err
-	}
 	next, err := m.next(ctx, account)
 	return hexutil.Uint64(next), err
 }
 
 // SendRawTransaction puts a transaction into the bundle. It is never sent alone.
 func (m *ethMethods) SendRawTransaction(ctx context.Context, data hexutil.Bytes) (hash common.Hash, _ error) {
-	if err := m.Admit(ctx, ethrpc.CostSend); err != nil {
-		return hash, err
-	}
 	p, tx := at(ctx), new(types.Transaction)
 	if err := tx.UnmarshalBinary(data); err != nil {
 		return hash, &rpc.Error{Code: rpc.CodeInvalidParams, Message: fmt.Sprintf("not a signed transaction: %v", err)}
@@ -167,25 +161,16 @@ func (s *server) add(ctx context.Context, it item) error {
 
 // Open is session_open: it begins a new, empty bundle.
 func (m *sessionMethods) Open(ctx context.Context) error {
-	if err := m.Admit(ctx, ethrpc.CostSend); err != nil {
-		return err
-	}
 	return m.sessions.open(at(ctx).secret, gethrpc.PeerInfoFromContext(ctx).RemoteAddr)
 }
 
 // Relay is session_relay: it adds a step that executes, on this chain, the messages that were sent to it so far.
 func (m *sessionMethods) Relay(ctx context.Context) error {
-	if err := m.Admit(ctx, ethrpc.CostSend); err != nil {
-		return err
-	}
 	return m.add(ctx, item{chain: at(ctx).chain})
 }
 
 // Items is session_items: the bundle's items so far, as sharedseq_sendBundle takes them.
 func (m *sessionMethods) Items(ctx context.Context) ([]rpc.ItemArgs, error) {
-	if err := m.Admit(ctx, ethrpc.CostRead); err != nil {
-		return nil, err
-	}
 	items, err := m.sessions.items(at(ctx).secret)
 	if err != nil {
 		return nil, err

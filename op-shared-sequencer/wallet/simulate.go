@@ -40,9 +40,6 @@ type block struct {
 // simulate runs a bundle's calls on a chain's latest block, and then those of a query, which alone may fail. It returns the
 // last block.
 func (s *server) simulate(ctx context.Context, chain sequence.ChainID, bundle []any, query block) (*simulated, error) {
-	if err := s.Admit(ctx, ethrpc.CostSimulate); err != nil {
-		return nil, err
-	}
 	blocks := []block{{Calls: slices.Concat(bundle, query.Calls)}}
 	if query.State != nil || query.Header != nil { // overrides must not change what the bundle does
 		blocks = []block{{Calls: bundle}, query}

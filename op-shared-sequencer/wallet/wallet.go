@@ -19,8 +19,10 @@ import (
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/door"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ethrpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ration"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/overload"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
@@ -45,10 +47,10 @@ type Pool interface {
 type Config struct {
 	Chains map[sequence.ChainID]Chain
 	Pool   Pool
-	// Admit refuses a request of an address that has made too many: rpc.API.Admit.
-	Admit func(ctx context.Context, cost int) error
-	Now   func() time.Time
-	Log   log.Logger
+	// Door is that of the port. Optional.
+	Door *door.Door
+	Now  func() time.Time
+	Log  log.Logger
 	// Tips returns what the sequencer suggests. nil: fees are those of the public RPCs.
 	Tips func([]sequence.ChainID) []client.Tips
 	// Proxied says that users share the address of a proxy, which limits them.
@@ -104,7 +106,7 @@ func New(cfg Config) (http.Handler, error) {
 	cfg.Chains = withPlaces(cfg.Chains, terms)
 	s := &server{cfg, newSessions(cfg.Now), ration.NewPlaces("wide searches for logs", ethrpc.SearchPlaces, int(ethrpc.MaxAsking()), terms), relayer}
 	r := gethrpc.NewServer()
-	r.SetRecorder(ration.NewAnswers(ration.MaxHeld, terms).Recorder(nil))
+	r.SetRecorder(cfg.Door.Recorder(overload.Common, ration.NewAnswers(ration.MaxHeld, terms).Recorder(nil)))
 	r.SetBatchLimits(maxBatch, ethrpc.MaxResponse)
 	for name, service := range map[string]any{"eth": &ethMethods{s, s.here}, "net": ethrpc.Net(s.here), "web3": ethrpc.Web3(s.here), "session": &sessionMethods{s}} {
 		if err := r.RegisterName(name, service); err != nil {
@@ -112,7 +114,7 @@ func New(cfg Config) (http.Handler, error) {
 		}
 	}
 	all := []string{"*"} // wallets and apps are in browsers
-	return node.NewHTTPHandlerStack(s.route(r), all, all, nil), nil
+	return cfg.Door.Handler(node.NewHTTPHandlerStack(s.route(r), all, all, nil)), nil
 }
 
 // place is which RPC a request came to.

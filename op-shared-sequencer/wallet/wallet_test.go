@@ -78,7 +78,7 @@ func newWorld(t *testing.T) *world {
 	w := &world{t: t, chains: map[sequence.ChainID]*publicRPC{}, now: time.Unix(1000, 0), key: key, user: crypto.PubkeyToAddress(key.PublicKey)}
 	cfg := Config{
 		Chains: map[sequence.ChainID]Chain{}, Pool: bundlepool.New(bundlepool.DefaultConfig(chainA, chainB), log.New()),
-		Admit: func(context.Context, int) error { return nil }, Now: func() time.Time { return w.now }, Log: log.New(),
+		Now: func() time.Time { return w.now }, Log: log.New(),
 		Tips: func([]sequence.ChainID) []client.Tips {
 			return []client.Tips{{Suggested: (*hexutil.Big)(big.NewInt(w.tip.Load()))}}
 		},

@@ -19,15 +19,15 @@ type Use int
 const (
 	Attempts Use = iota
 	Simulations
-	Bytes    // of bundles that are taken in
-	Requests // their bytes, which are parsed
+	Bytes // of bundles that are taken in
+	Sends // their bytes and gas, which go first while a node is overloaded
 	uses
 )
 
 // earns is the credit for one gas that was paid. Twice covers the margin of a gas limit, and leaves failing little cheaper
-// than succeeding. Senders simulate a bundle several times, and most never send it. A request has its bundle in hex,
-// and is made for a simulation too.
-var earns = [uses]uint64{Attempts: 2, Simulations: 20, Bytes: 1, Requests: 4}
+// than succeeding. Senders simulate a bundle several times, and most never send it. A send declares more gas than
+// it uses, and may be repeated.
+var earns = [uses]uint64{Attempts: 2, Simulations: 20, Bytes: 1, Sends: 4}
 
 const (
 	maxPaid  = 30_000_000 // gas for which an account can have credit
@@ -65,21 +65,26 @@ func NewBook(now func() time.Time) *Book {
 	return &Book{now: now, of: lru.NewBasicLRU[common.Address, *account](accounts), tickets: lru.NewBasicLRU[Wallet, *ticket](accounts)}
 }
 
-// Earn records work that was paid for.
+// Earn records bundles that were paid for.
 func (b *Book) Earn(paid Work) {
+	for address, gas := range paid {
+		for use := range uses {
+			b.EarnFor(use, address, gas)
+		}
+	}
+}
+
+// EarnFor records gas that was paid for, and that earns only one kind of credit.
+func (b *Book) EarnFor(use Use, address common.Address, gas uint64) {
 	if b == nil {
 		return
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	for address, gas := range paid {
-		a := b.account(address)
-		a.paidAt = b.now()
-		for use, factor := range earns {
-			a.balance[use] = min(a.balance[use]+factor*min(gas, maxPaid), factor*maxPaid)
-		}
-		b.of.Add(address, a)
-	}
+	a := b.account(address)
+	a.paidAt = b.now()
+	a.balance[use] = min(a.balance[use]+earns[use]*min(gas, maxPaid), earns[use]*maxPaid)
+	b.of.Add(address, a)
 }
 
 // Uncovered returns how much of the gas exceeds its accounts' credit.

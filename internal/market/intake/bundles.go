@@ -1,8 +1,7 @@
-// Package intake bounds the bytes that strangers make an operator work on: large requests before anything parses them, and
-// large bundles before the pool checks, stores and gossips them.
+// Package intake bounds the bytes of the large bundles that strangers make an operator check, store and gossip.
 //
-// Both have the same rule. What is small always passes. What is large shares an allowance, and beyond that it needs the credit of
-// those who signed it. Finding out that a stranger has none takes one signature.
+// What is small always passes. What is large shares an allowance, and beyond that it needs the credit of those who signed it.
+// Finding out that a stranger has none takes one signature.
 package intake
 
 import (

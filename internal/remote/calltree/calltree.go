@@ -17,6 +17,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/credit"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/overload"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 )
 
@@ -81,9 +82,7 @@ func (r *Reader) Execution(ctx context.Context, hash common.Hash) (*client.Execu
 		if !errors.Is(err, ErrUnsettled) {
 			return out, err
 		}
-		select {
-		case <-time.After(sealPoll):
-		case <-ctx.Done():
+		if !overload.Sleep(ctx, sealPoll) {
 			return nil, err
 		}
 	}

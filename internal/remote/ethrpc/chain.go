@@ -22,13 +22,6 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
-// The costs of requests, as the sharedseq RPC counts them.
-const (
-	CostRead     = 1
-	CostSend     = 5
-	CostSimulate = 20
-)
-
 // Limits of each question to a client.
 const (
 	MaxResponse = 10 << 20
@@ -77,8 +70,6 @@ type Chain struct {
 	}
 	// OwnTimeout says that RPC bounds the time of its calls.
 	OwnTimeout bool
-	// Admit refuses a request of an address that has made too many: rpc.API.Admit.
-	Admit func(ctx context.Context, cost int) error
 	// Searches are the places for searches for logs that are made in parts.
 	Searches *ration.Places
 	// Tips returns what the sequencer suggests. nil: fees are the client's.
@@ -115,18 +106,10 @@ func (c Chain) Public(method string, err error) error {
 	return &client.Error{Code: client.CodeUnavailable, Message: fmt.Sprintf("the public RPC of chain %s does not answer %s", c.ID, method)}
 }
 
-// Pass counts a user's request, and passes it on.
-func (c Chain) Pass(ctx context.Context, cost int, method string, args ...any) (out json.RawMessage, _ error) {
-	if err := c.Admit(ctx, cost); err != nil {
-		return nil, err
-	}
+// Read passes a user's request on.
+func (c Chain) Read(ctx context.Context, method string, args ...any) (out json.RawMessage, _ error) {
 	err := c.Ask(ctx, &out, method, args...)
 	return out, err
-}
-
-// Read is Pass for a cheap request.
-func (c Chain) Read(ctx context.Context, method string, args ...any) (json.RawMessage, error) {
-	return c.Pass(ctx, CostRead, method, args...)
 }
 
 // Nonce is the number of an account's transactions in the chain's state.

@@ -31,9 +31,6 @@ func raise(wei *hexutil.Big, least *big.Int) {
 }
 
 func (at Eth) MaxPriorityFeePerGas(ctx context.Context) (*hexutil.Big, error) {
-	if err := at(ctx).Admit(ctx, CostRead); err != nil {
-		return nil, err
-	}
 	return at(ctx).SuggestTip(ctx)
 }
 
@@ -46,9 +43,6 @@ func (c Chain) SuggestTip(ctx context.Context) (*hexutil.Big, error) {
 }
 
 func (at Eth) GasPrice(ctx context.Context) (*hexutil.Big, error) {
-	if err := at(ctx).Admit(ctx, CostRead); err != nil {
-		return nil, err
-	}
 	price, tip := new(hexutil.Big), at(ctx).tip()
 	if err := at(ctx).Ask(ctx, price, "eth_gasPrice"); err != nil || tip.Sign() == 0 {
 		return price, err

@@ -51,9 +51,5 @@ func (at Web3) Sha3(ctx context.Context, data Param) (json.RawMessage, error) {
 }
 
 func (at Eth) GetLogs(ctx context.Context, filter Param) (json.RawMessage, error) {
-	chain := at(ctx)
-	if err := chain.Admit(ctx, CostSimulate); err != nil {
-		return nil, err
-	}
-	return chain.SearchLogs(ctx, filter)
+	return at(ctx).SearchLogs(ctx, filter)
 }

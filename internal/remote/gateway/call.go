@@ -118,9 +118,6 @@ func explainPredeploy(err error) error {
 }
 
 func (m *eth) Call(ctx context.Context, call, block, state, header param) (any, error) {
-	if err := m.chain.Admit(ctx, ethrpc.CostRead); err != nil {
-		return nil, err
-	}
 	q, args := question{call, block, state, header}, argsOf(call)
 	here := inPlace(ctx, m.link.calls, func() local { return m.callLocally(ctx, q, args) })
 	if here.verdict != remote {
@@ -134,9 +131,6 @@ func (m *eth) Call(ctx context.Context, call, block, state, header param) (any, 
 }
 
 func (m *eth) EstimateGas(ctx context.Context, call, block, state, header param) (any, error) {
-	if err := m.chain.Admit(ctx, ethrpc.CostRead); err != nil {
-		return nil, err
-	}
 	gas, _, err := m.estimate(ctx, question{call, block, state, header})
 	return gas, err
 }
@@ -168,7 +162,7 @@ func (m *sharedseq) CallOn(ctx context.Context, chain hexutil.Uint64, call, bloc
 		return nil, ethrpc.Invalid("chain %s has no gateway here: expected one of %v", id, slices.Sorted(maps.Keys(m.Clients)))
 	}
 	to := m.callees.clients[id].link
-	out, err := to.pass(ctx, to.calls, ethrpc.CostRead, "eth_call", call, block, state, header)
+	out, err := to.pass(ctx, to.calls, "eth_call", call, block, state, header)
 	if id != m.chain.ID && retryKind(err) == kindClientDown {
 		err = tryAgain(kindChainAway, client.CodeUnavailable, "%v", err)
 	}

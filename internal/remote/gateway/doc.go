@@ -9,7 +9,7 @@
 //   - Pure functions turn that evidence into a verdict (verdict.go), and for a transaction into a route (route.go). Reads then
 //     go on in local.go or remote.go, and transactions in take.go.
 //   - Each chain has its own limits (link.go, large.go). retry.go decides how libraries learn that they may try again, and
-//     troubles.go for how long a batch waits or is repeated for one of its calls.
+//     troubles.go for how long a batch is repeated for one of its calls.
 //   - eth_simulateV1 goes to the client (simulate.go). If that shows a remote call, package pinned runs all its calls (preview.go).
 //   - The gateway measures what a transaction needs, and gossip takes that to the leaders. Both price it by the same code
 //     (internal/market/fees/measure.go).
@@ -18,6 +18,7 @@
 //     of bundles. One that has shown no remote call is renewed for as long as a mempool would keep it (renew.go).
 //   - A hash means that a leader can get the transaction. So a node without a way to the leaders refuses all (Config.Leaderless),
 //     and a follower whose client does not forward refuses those for the mempool (forwarding.go).
+//   - A transaction that waits in the mempool is not tried again. One below the base fee is tried among the simulations (payers.go).
 //   - While leaders hold the ether of a dependency set, its gateways refuse what bridges any (ether.go).
 //   - A transfer of ether or tokens that can never arrive is refused, also if a contract makes it (transfers.go).
 //
@@ -52,6 +53,5 @@
 //   - At any other client, a transaction takes an access list, two simulations, a third for its transfers, and the submission. A read takes the first three
 //     requests one after the other.
 //
-// A function whose code has no call needs no access list. If a list is refused or takes over 250 ms, the gateway asks eth_simulateV1,
-// which counts as 20 requests.
+// A function whose code has no call needs no access list. If a list is refused or takes over 250 ms, the gateway asks eth_simulateV1.
 package gateway

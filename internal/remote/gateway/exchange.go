@@ -25,10 +25,6 @@ type exchange struct {
 	own   http.Header // the server's, until it answers
 	begun bool        // the body has had more than white space
 	batch bool
-	// waited is how long a batch has, for the rate limit.
-	waited time.Duration
-	// places counts those that the running call holds, of the ones that all users share.
-	places atomic.Int32
 
 	// These are of the call that runs.
 	id        json.RawMessage
@@ -105,15 +101,6 @@ func (x *exchange) blame(since time.Time) {
 	if x != nil {
 		x.awaySince = since
 	}
-}
-
-// enterPlace notes that the running call holds a place, until leave is called.
-func (x *exchange) enterPlace() (leave func()) {
-	if x == nil {
-		return func() {}
-	}
-	x.places.Add(1)
-	return func() { x.places.Add(-1) }
 }
 
 // worthRepeating says whether the user should get a status that has all calls made again.

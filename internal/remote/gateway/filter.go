@@ -96,9 +96,6 @@ func (m *eth) NewBlockFilter(ctx context.Context) (json.RawMessage, error) {
 // installFilter makes room first, so that the client gets no further filter while it removes none. Only requests that run at the
 // same time can exceed the limit.
 func (s *server) installFilter(ctx context.Context, method string, criteria param) (id json.RawMessage, _ error) {
-	if err := s.chain.Admit(ctx, ethrpc.CostSimulate); err != nil {
-		return nil, err
-	}
 	size, err := s.sizeOfFilter(ctx, criteria)
 	if err != nil {
 		return nil, err
@@ -133,9 +130,6 @@ var errNoCriteria = errors.New("filter not found: this node has not made it, or 
 
 // GetFilterLogs is a search like any other. A client that bounds none must not get the filter, which may have any range.
 func (m *eth) GetFilterLogs(ctx context.Context, id param) (logs json.RawMessage, _ error) {
-	if err := m.chain.Admit(ctx, ethrpc.CostSimulate); err != nil {
-		return nil, err
-	}
 	inParts, err := unbounded.Logs(ctx, m.chain.Ask)
 	if err != nil {
 		return nil, err
@@ -152,9 +146,6 @@ func (m *eth) GetFilterLogs(ctx context.Context, id param) (logs json.RawMessage
 }
 
 func (m *eth) UninstallFilter(ctx context.Context, id param) (json.RawMessage, error) {
-	if err := m.chain.Admit(ctx, ethrpc.CostRead); err != nil {
-		return nil, err
-	}
 	return m.removeFilter(ctx, filterIDOf(id))
 }
 
@@ -181,9 +172,6 @@ var errFilterLost = errors.New("filter not found: some of its changes were lost 
 
 // GetFilterChanges never goes on after a gap. The client forgets the changes that it has sent, whether or not they arrive.
 func (m *eth) GetFilterChanges(ctx context.Context, id param) (changes json.RawMessage, _ error) {
-	if err := m.chain.Admit(ctx, ethrpc.CostRead); err != nil {
-		return nil, err
-	}
 	m.filters.polled(filterIDOf(id))
 	filter := crypto.Keccak256Hash(*encoded(id))
 	if m.lostFilters.Contains(filter) {

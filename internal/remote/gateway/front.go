@@ -6,8 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ethereum/go-ethereum/common/hexutil"
-
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ethrpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
@@ -100,6 +98,8 @@ func (s *server) offer(ctx context.Context, t engine.Trial, submit bool) (out en
 		return out, engine.ErrNotTried
 	}
 	t.Watch, t.BlockTime = synccall.Want, s.Rollups[s.chain.ID].BlockTime
+	ctx, answered := s.unabandoned(ctx)
+	defer answered()
 	err := s.askEngine(ctx, &f.noOffers, func(ctx context.Context) (err error) {
 		out, err = f.Offer(ctx, t, submit)
 		return err
@@ -128,13 +128,6 @@ func (s *server) watchCall(ctx context.Context, q question) (out engine.WatchedC
 		return err
 	})
 	return out, err == nil
-}
-
-func sizeOfAll(txs []hexutil.Bytes) (bytes int) {
-	for _, raw := range txs {
-		bytes += len(raw)
-	}
-	return bytes
 }
 
 func evidenceOf(t engine.Tried) evidence {

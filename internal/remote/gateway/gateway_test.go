@@ -45,22 +45,6 @@ func TestOnlyPublicMethodsReachTheClient(t *testing.T) {
 	w.locked(func() { require.Empty(t, w.asked) })
 }
 
-func TestEveryMethodHasTheRateLimit(t *testing.T) {
-	w := newWorld(t)
-	w.locked(func() { w.refusal = errors.New("slow down") })
-	for m := range reflect.TypeFor[*eth]().Methods() {
-		if m.Name == "Accounts" || m.Type.Out(0) == reflect.TypeFor[*gethrpc.Subscription]() {
-			continue
-		}
-		var args []any
-		for i := 2; i < m.Type.NumIn(); i++ {
-			args = append(args, reflect.Zero(m.Type.In(i)).Interface())
-		}
-		require.EqualError(t, w.fails("eth_"+strings.ToLower(m.Name[:1])+m.Name[1:], args...), "slow down", m.Name)
-	}
-	w.locked(func() { require.Empty(t, w.asked) })
-}
-
 func TestCalls(t *testing.T) {
 	w := newWorld(t)
 	require.Equal(t, "0x01", w.ask("eth_call", object{}), "a plain call needs no sequencer")

@@ -92,15 +92,3 @@ func (h *heldAnswers) readRest(asking, ctx context.Context, method string, start
 func readPart(answer io.Reader) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(answer, ration.SmallAnswer))
 }
-
-// countPooled has a caller answer for a sender's transactions in the mempool, if they are large. Anybody can have them read: by
-// asking for the sender's nonce, or by sending one of its transactions again.
-func (s *server) countPooled(ctx context.Context, bytes int) error {
-	if bytes <= ration.SmallAnswer {
-		return nil
-	}
-	if err := s.chain.Admit(ctx, ethrpc.CostSimulate); err != nil {
-		return err
-	}
-	return s.link.held.Hold(ctx, bytes)
-}

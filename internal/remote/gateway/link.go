@@ -34,7 +34,7 @@ const (
 const tracePlaces = 4
 
 // usualPlaces is how many each of the other kinds has. More would add nothing but a queue for the processor.
-func usualPlaces() int { return max(16, 2*runtime.GOMAXPROCS(0)) }
+func usualPlaces() int { return runtime.GOMAXPROCS(0) + 2 }
 
 // refusalPauses come before further tries of a request that got HTTP 429, and so has not run. One answer of the gateway can take
 // dozens of requests, and no library retries a send.
@@ -51,7 +51,7 @@ type link struct {
 	waiting chan struct{} // has an element for each request. Each takes a descriptor, and one WebSocket can make any number
 	held    *heldAnswers
 
-	calls, traces *ration.Places
+	calls, traces, trials *ration.Places
 	// unbounded is the one place for simulations at a client that does not bound their answers.
 	unbounded *ration.Places
 	// reads are for the methods whose answers can have megabytes. Logs have their own, as a search can be long.
@@ -63,6 +63,7 @@ func newLink(running context.Context, cfg *Config, id sequence.ChainID) *link {
 	l := &link{
 		running: running, url: cfg.Clients[id].httpURL, waiting: make(chan struct{}, asking), held: newHeldAnswers(ration.MaxHeld, terms),
 		calls: ration.NewPlaces("calls", usualPlaces(), asking, terms), traces: ration.NewPlaces("traces and simulations", tracePlaces, asking, terms),
+		trials: ration.NewPlaces("trials of heavy transactions", usualPlaces(), asking, terms),
 	}
 	logs := ration.NewPlaces("searches for logs", usualPlaces(), asking, terms)
 	blocks := ration.NewPlaces("reads of blocks and receipts", usualPlaces(), asking, terms)
@@ -71,7 +72,7 @@ func newLink(running context.Context, cfg *Config, id sequence.ChainID) *link {
 		"eth_getBlockByNumber": blocks, "eth_getBlockByHash": blocks, "eth_getBlockReceipts": blocks, "eth_getTransactionReceipt": blocks,
 		filterChanges: blocks,
 	}
-	l.chain = ethrpc.Chain{ID: id, RPC: l, OwnTimeout: true, Admit: cfg.Sequencer.Admit, Tips: cfg.Tips, Log: cfg.Log}
+	l.chain = ethrpc.Chain{ID: id, RPC: l, OwnTimeout: true, Tips: cfg.Tips, Log: cfg.Log}
 	l.chain.Searches = ration.NewPlaces("wide searches for logs", ethrpc.SearchPlaces, asking, terms)
 	l.unbounded = ration.NewPlaces("simulations", 1, asking, ration.Terms{Proxied: true, Kind: kindUnknown})
 	l.pulse = pulse.New(running, cfg.Clock, clientPatience, cfg.Clients[id].ping)
@@ -100,11 +101,8 @@ func (l *link) guard(ctx context.Context, request func(context.Context) error) e
 	return l.pulse.Do(ctx, request)
 }
 
-// pass is ethrpc.Chain.Pass within a place.
-func (l *link) pass(ctx context.Context, in *ration.Places, cost int, method string, args ...any) (out json.RawMessage, _ error) {
-	if err := l.chain.Admit(ctx, cost); err != nil {
-		return nil, err
-	}
+// pass is ethrpc.Chain.Read within a place.
+func (l *link) pass(ctx context.Context, in *ration.Places, method string, args ...any) (out json.RawMessage, _ error) {
 	err := in.Do(ctx, func() error { return l.chain.Ask(ctx, &out, method, args...) })
 	return out, err
 }

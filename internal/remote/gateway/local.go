@@ -22,7 +22,6 @@ type local struct {
 // inPlace makes a read once it has a place.
 func inPlace(ctx context.Context, in *ration.Places, read func() local) (out local) {
 	refusal := in.Do(ctx, func() error {
-		defer exchangeOf(ctx).enterPlace()()
 		out = read()
 		return nil
 	})

@@ -47,17 +47,11 @@ func (m *eth) GetRawTransactionByHash(ctx context.Context, hash common.Hash) (js
 }
 
 func (s *server) lookUp(ctx context.Context, method string, hash common.Hash) (json.RawMessage, error) {
-	if err := s.chain.Admit(ctx, ethrpc.CostRead); err != nil {
-		return nil, err
-	}
 	return s.find(ctx, method, hash)
 }
 
 // GetTransactionReceipt fails for a transaction that was dropped. With null a wallet would wait for ever.
 func (m *eth) GetTransactionReceipt(ctx context.Context, hash common.Hash) (json.RawMessage, error) {
-	if err := m.chain.Admit(ctx, ethrpc.CostRead); err != nil {
-		return nil, err
-	}
 	return m.receipt(ctx, hash)
 }
 
@@ -91,9 +85,6 @@ func (m *eth) GetTransactionCount(ctx context.Context, account common.Address, b
 	if !ethrpc.Names(block, gethrpc.PendingBlockNumber) {
 		return m.chain.Read(ctx, "eth_getTransactionCount", account, block)
 	}
-	if err := m.chain.Admit(ctx, ethrpc.CostRead); err != nil {
-		return nil, err
-	}
 	next, err := m.pendingNonce(ctx, account)
 	return hexutil.Uint64(next), err
 }
@@ -123,17 +114,6 @@ func (s *server) pendingNonce(ctx context.Context, account common.Address) (uint
 
 // mempool returns a sender's transactions there by nonce. A client that does not serve txpool has none.
 func (s *server) mempool(ctx context.Context, from common.Address) (map[uint64]*types.Transaction, error) {
-	pooled, err := s.uncountedMempool(ctx, from)
-	if err != nil {
-		return nil, err
-	}
-	if err := s.countPooled(ctx, sizeOfPooled(pooled)); err != nil {
-		return nil, err
-	}
-	return pooled, nil
-}
-
-func (s *server) uncountedMempool(ctx context.Context, from common.Address) (map[uint64]*types.Transaction, error) {
 	asking, cancel := context.WithTimeout(ctx, holdTime)
 	defer cancel()
 	pooled, err := readMempool(asking, s.chain.Ask, from)
@@ -141,13 +121,6 @@ func (s *server) uncountedMempool(ctx context.Context, from common.Address) (map
 		return nil, tryAgain(kindUnknown, client.CodeBusy, "busy: the client has not told what %s has in the mempool; try again", from)
 	}
 	return pooled, nil
-}
-
-func sizeOfPooled(pooled map[uint64]*types.Transaction) (bytes int) {
-	for _, tx := range pooled {
-		bytes += int(tx.Size())
-	}
-	return bytes
 }
 
 // queue returns a sender's transactions in both pools from a nonce on, up to another or a gap, and the nonce after them.

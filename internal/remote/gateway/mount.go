@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
@@ -14,10 +13,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
-// Under returns the gateway behind the limits of the API whose port it shares.
-func (g *Gateway) Under(api *rpc.API) http.Handler { return api.LargeRequests(rpc.TooManyRequests(g)) }
-
-// Simulator is that API's rpc.Simulator. It converts the errors of simulations to those of the RPC.
+// Simulator is the rpc.Simulator of the API whose port the gateway shares. It converts the errors of simulations.
 type Simulator struct {
 	Core interface {
 		rpc.Simulator

@@ -6,8 +6,6 @@ import (
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
-
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ethrpc"
 )
 
 // The methods of this file are the client's. They are listed, because its namespace eth also signs with its accounts, and
@@ -53,7 +51,7 @@ func (m *eth) GetAccountInfo(ctx context.Context, account, block param) (json.Ra
 }
 
 func (m *eth) GetProof(ctx context.Context, account, slots, block param) (json.RawMessage, error) {
-	proof, err := m.chain.Pass(ctx, ethrpc.CostSimulate, "eth_getProof", account, slots, block)
+	proof, err := m.chain.Read(ctx, "eth_getProof", account, slots, block)
 	return proof, explainPrunedProof(err)
 }
 
@@ -110,9 +108,6 @@ func (m *eth) GetUncleByBlockHashAndIndex(ctx context.Context, hash, index param
 }
 
 func (m *eth) CreateAccessList(ctx context.Context, call, block, state param) (out json.RawMessage, _ error) {
-	if err := m.chain.Admit(ctx, ethrpc.CostSimulate); err != nil {
-		return nil, err
-	}
 	err := m.link.calls.Do(ctx, func() error {
 		ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // as a simulation: op-geth sets no limit
 		defer cancel()
@@ -146,24 +141,24 @@ func (m *eth) Hashrate(ctx context.Context) (json.RawMessage, error) {
 }
 
 func (m *eth) GetBlockAccessList(ctx context.Context, block param) (json.RawMessage, error) {
-	return m.chain.Pass(ctx, ethrpc.CostSimulate, "eth_getBlockAccessList", block)
+	return m.chain.Read(ctx, "eth_getBlockAccessList", block)
 }
 
 func (m *eth) GetBlockAccessListRaw(ctx context.Context, block param) (json.RawMessage, error) {
-	return m.chain.Pass(ctx, ethrpc.CostSimulate, "eth_getBlockAccessListRaw", block)
+	return m.chain.Read(ctx, "eth_getBlockAccessListRaw", block)
 }
 
 func (m *eth) GetBlockAccessListByBlockHash(ctx context.Context, hash param) (json.RawMessage, error) {
-	return m.chain.Pass(ctx, ethrpc.CostSimulate, "eth_getBlockAccessListByBlockHash", hash)
+	return m.chain.Read(ctx, "eth_getBlockAccessListByBlockHash", hash)
 }
 
 func (m *eth) GetBlockAccessListByBlockNumber(ctx context.Context, number param) (json.RawMessage, error) {
-	return m.chain.Pass(ctx, ethrpc.CostSimulate, "eth_getBlockAccessListByBlockNumber", number)
+	return m.chain.Read(ctx, "eth_getBlockAccessListByBlockNumber", number)
 }
 
 // GetTransactionBySenderAndNonce hides what is in no block yet: anybody could list the mempool with it.
 func (m *eth) GetTransactionBySenderAndNonce(ctx context.Context, sender, nonce param) (json.RawMessage, error) {
-	out, err := m.chain.Pass(ctx, ethrpc.CostSimulate, "eth_getTransactionBySenderAndNonce", sender, nonce)
+	out, err := m.chain.Read(ctx, "eth_getTransactionBySenderAndNonce", sender, nonce)
 	var tx struct{ BlockNumber param }
 	if !decodes(&out, &tx) || tx.BlockNumber == nil {
 		return nil, err

@@ -14,7 +14,6 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/walletqueue"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ethrpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -110,12 +109,9 @@ func (s *server) explained(w *bundlepool.WalletTx) *bundlepool.WalletTx {
 
 // FillTransaction adds the nonce, gas and fees that the client cannot know, and has it do the rest.
 func (m *eth) FillTransaction(ctx context.Context, call param) (filled json.RawMessage, _ error) {
-	if err := m.chain.Admit(ctx, ethrpc.CostSend); err != nil {
-		return nil, err
-	}
 	args, fields := readCall(call)
 	if args == nil {
-		return m.link.pass(ctx, m.link.calls, ethrpc.CostRead, "eth_fillTransaction", call)
+		return m.link.pass(ctx, m.link.calls, "eth_fillTransaction", call)
 	}
 	if fields["nonce"] == nil {
 		next, err := m.pendingNonce(ctx, args.From)

@@ -80,11 +80,6 @@ func TestTracersHavePlaces(t *testing.T) {
 		impatient, hangUp := context.WithCancel(t.Context())
 		for i := range int64(tracePlaces) {
 			from := fmt.Sprintf("192.0.2.%d:1", i/2)
-			if i == tracePlaces/2 {
-				hangUp()
-				require.Contains(t, trace(impatient, "192.0.2.0:2"), "of your address are running", method)
-				impatient, hangUp = context.WithCancel(t.Context())
-			}
 			go func(ctx context.Context) {
 				trace(ctx, from)
 				abandoned.Add(1)
@@ -98,28 +93,6 @@ func TestTracersHavePlaces(t *testing.T) {
 		close(end)
 		require.Contains(t, trace(t.Context(), "192.0.2.0:1"), `"result"`, method)
 		tracing.Close()
-	}
-}
-
-func TestLargeMempoolCountsForItsReader(t *testing.T) {
-	large := types.MustSignNewTx(key, types.LatestSignerForChainID(chainA.ID().ToBig()), &types.DynamicFeeTx{Nonce: 5, Data: make([]byte, ration.SmallAnswer)})
-	raw, err := large.MarshalBinary()
-	require.NoError(t, err)
-	for name, pools := range map[string]func(*world){
-		"the engine's list": func(w *world) {
-			w.locked(func() {
-				w.tried, w.pooled = &engine.Tried{Ran: true, InTurn: true, Reaches: true}, []hexutil.Bytes{raw}
-			})
-		},
-		"the client's": func(w *world) {
-			w.set("eth_createAccessList", touchesWant)
-			w.pools(large)
-		},
-	} {
-		w := newWorld(t)
-		pools(w)
-		require.NoError(t, w.send(newTx(0, 10)), name)
-		w.locked(func() { require.Equal(t, ethrpc.CostSend+ethrpc.CostSimulate, w.cost, name) })
 	}
 }
 

@@ -19,7 +19,7 @@ const (
 	kindClientDown = "client-down" // the gateway's own
 	// kindUnknown: the gateway cannot tell yet whether a call is remote, or what its answer is.
 	kindUnknown = "unknown"
-	// kindRate is the sequencer's, for its rate limit. It has the code that libraries retry.
+	// kindRate is the door's, for its quota and for overload. It has the code that libraries retry.
 	kindRate = "rate"
 	// kindClientRefuses is the only one for which another try does not help.
 	kindClientRefuses = "client-refuses"

@@ -100,11 +100,7 @@ func gasLimitsOf(request param) (limits []uint64, err error) {
 
 // heavily counts a user's trace or simulation, and has it answered within a place.
 func (s *server) heavily(ctx context.Context, answer func() (json.RawMessage, error)) (out json.RawMessage, _ error) {
-	if err := s.chain.Admit(ctx, ethrpc.CostSimulate); err != nil {
-		return nil, err
-	}
 	err := s.link.traces.Do(ctx, func() (err error) {
-		defer exchangeOf(ctx).enterPlace()()
 		out, err = answer()
 		return err
 	})
@@ -184,9 +180,6 @@ func (m *eth) callMany(ctx context.Context, bundles, at, state param) (out json.
 	}
 	if decodes(at, &where); ethrpc.Names(where.BlockNumber, gethrpc.PendingBlockNumber) { // it cannot be built on
 		where.BlockNumber = nil
-	}
-	if err := m.chain.Admit(ctx, ethrpc.CostSimulate); err != nil {
-		return nil, err
 	}
 	_, err = m.simulateV1(ctx, encoded(map[string]any{"blockStateCalls": []any{map[string]any{"calls": calls, "stateOverrides": state}}}), where.BlockNumber)
 	if _, ours := errors.AsType[*client.Error](err); ours || transient(err) { // op-reth runs some calls here that it refuses to simulate

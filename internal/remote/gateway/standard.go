@@ -62,8 +62,7 @@ func (s *server) tryAtClient(ctx context.Context, tx *signed, at standing) (tria
 	t.farAhead = tx.Nonce() > next+maxEarlier
 	var earlier []*types.Transaction
 	if tx.Nonce() > next && !t.farAhead && !t.othersAtSequencer {
-		pooled, _ := s.uncountedMempool(ctx, tx.from) // without them the trial is not exact
-		t.pooledBytes = sizeOfPooled(pooled)
+		pooled, _ := s.mempool(ctx, tx.from) // without them the trial is not exact
 		earlier, next = s.queue(tx.from, pooled, next, tx.Nonce())
 	}
 	t.evidence, t.failure = s.tryNext(ctx, callsOf(tx, earlier), head, nil) // what cannot be tried goes to the sequencer
@@ -146,9 +145,6 @@ func (s *server) tryAt(ctx context.Context, call ethrpc.Call, block param, state
 	}
 	if err == nil || transient(err) {
 		return e, err
-	}
-	if err := s.chain.Admit(ctx, ethrpc.CostSimulate); err != nil {
-		return evidence{}, err
 	}
 	e, failure := s.simulateAt(ctx, call, block, state, most)
 	if failure != nil && errors.Is(err, errSlowList) {

@@ -72,9 +72,6 @@ func (s *server) subscribe(ctx context.Context, args ...any) (*gethrpc.Subscript
 	if !notifies || !connected {
 		return nil, gethrpc.ErrNotificationsUnsupported
 	}
-	if err := s.chain.Admit(ctx, ethrpc.CostSend); err != nil {
-		return nil, err
-	}
 	leave, err := s.subscribers.enter(s.source(ctx))
 	if err != nil {
 		return nil, err

@@ -56,7 +56,7 @@ func (s *server) checkWanted(ctx context.Context, tx *signed) error {
 
 // place is take for a transaction that is wanted.
 func (s *server) place(ctx context.Context, tx *signed, submit bool) (placement, error) {
-	if tx == nil { // the client says what is wrong with it
+	if tx == nil || s.isPooled(ctx, tx) { // the client says what is wrong with it
 		return unplaced, nil
 	}
 	t, err := s.try(ctx, tx, submit)
@@ -71,6 +71,16 @@ func (s *server) place(ctx context.Context, tx *signed, submit bool) (placement,
 		return unplaced, nil
 	}
 	return s.sequence(ctx, tx, &t)
+}
+
+// isPooled says that a transaction has been tried before, and waits in the mempool. Only one that comes again costs a question.
+func (s *server) isPooled(ctx context.Context, tx *signed) bool {
+	if !s.Payers.note(tx) {
+		return false
+	}
+	var known *struct{ BlockNumber param }
+	err := s.chain.Ask(ctx, &known, "eth_getTransactionByHash", tx.Hash())
+	return err == nil && known != nil && known.BlockNumber == nil
 }
 
 // sequence offers a transaction to the sequencer.

@@ -80,9 +80,6 @@ func (m *debug) TraceCall(ctx context.Context, call, block param, o *traceOption
 	if err := o.check(); err != nil {
 		return nil, err
 	}
-	if err := m.chain.Admit(ctx, ethrpc.CostSimulate); err != nil {
-		return nil, err
-	}
 	q, args := question{call, block, o.State, o.Header}, argsOf(call)
 	ask := func(block param) local {
 		result, err := m.trace(ctx, "debug_traceCall", call, block, o)

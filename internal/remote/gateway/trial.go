@@ -13,7 +13,9 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/messages/transfers"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ethrpc"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ration"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/overload"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 )
@@ -23,6 +25,8 @@ const (
 	maxEarlier = 32
 	// overtakeTime is how long a transaction waits for those that were sent with it, and have lower nonces.
 	overtakeTime = 200 * time.Millisecond
+	// lightGas runs in a few milliseconds.
+	lightGas = 1_000_000
 	// maxGas is that of a call in a trial. Some versions of op-reth refuse more than a transaction may have, even as their own default.
 	maxGas = hexutil.Uint64(params.MaxTxGas)
 )
@@ -37,8 +41,6 @@ type trial struct {
 	failure error
 	// offered is the engine's answer; zero if the client has tried it.
 	offered engine.Offered
-	// pooledBytes is how much of the sender's transactions was read from the mempool.
-	pooledBytes int
 }
 
 func (t *trial) route() route { return routeOf(t.evidence, t.standing) }
@@ -51,19 +53,34 @@ func (s *server) try(ctx context.Context, tx *signed, submit bool) (t trial, err
 	if err := s.checkTransfers(ctx, transfers.InCall(s.chain.ID, tx.Transaction)); err != nil {
 		return trial{}, err
 	}
+	if s.Payers.mustWait(s.chain.ID, tx) { // it may wait for ever, and then nobody pays for its trial
+		if err := overload.Requeue(ctx, overload.Simulation); err != nil {
+			return trial{}, err
+		}
+	}
 	await(ctx, overtakeTime, func() bool {
-		t, err = s.tryOnce(ctx, tx, submit)
+		err = s.placesFor(tx).Do(ctx, func() (err error) {
+			t, err = s.tryOnce(ctx, tx, submit)
+			return err
+		})
 		if err != nil || verdictOf(t.evidence) != unknown {
 			return true
 		}
 		worthWaiting := t.early && !t.farAhead && !t.othersAtSequencer
-		return !worthWaiting || s.chain.Admit(ctx, ethrpc.CostRead) != nil // each further look counts
+		return !worthWaiting || overload.Requeue(ctx, overload.Send) != nil
 	})
-	_ = s.countPooled(ctx, t.pooledBytes) // they are read already, so a refusal would only lose the transaction
 	if err != nil {
 		return t, err
 	}
 	return t, s.checkTried(ctx, tx, &t)
+}
+
+// placesFor keeps a burst of heavy trials from the engine, which the gate would only notice once they run.
+func (s *server) placesFor(tx *signed) *ration.Places {
+	if tx.Gas() <= lightGas {
+		return nil
+	}
+	return s.link.trials
 }
 
 func (s *server) tryOnce(ctx context.Context, tx *signed, submit bool) (t trial, err error) {
@@ -89,7 +106,6 @@ func (s *server) tryOnce(ctx context.Context, tx *signed, submit bool) (t trial,
 		t.evidence = evidenceOf(t.offered.Tried)
 		t.farAhead = tx.Nonce() > t.offered.Nonce+maxEarlier
 		t.early = t.offered.Ran
-		t.pooledBytes = sizeOfAll(t.offered.Pooled)
 		if verdictOf(t.evidence) == unknown {
 			t.confined = s.callsNobody(ctx, &tx.call)
 		}
@@ -108,9 +124,7 @@ func (s *server) tryOnce(ctx context.Context, tx *signed, submit bool) (t trial,
 // tryEstimated tries a call as its sender's next transaction.
 func (s *server) tryEstimated(ctx context.Context, call *ethrpc.Call, state overrides) (evidence, error) {
 	if len(state) == 0 {
-		asking, answered := s.unabandoned(ctx)
-		offered, err := s.offer(asking, engine.Trial{Raw: unsigned(call), From: call.From, Unsigned: true}, false)
-		answered()
+		offered, err := s.offer(ctx, engine.Trial{Raw: unsigned(call), From: call.From, Unsigned: true}, false)
 		if err == nil && offered.Ran {
 			return evidenceOf(offered.Tried), nil
 		}
@@ -142,10 +156,8 @@ func await(ctx context.Context, most time.Duration, done func() bool) bool {
 	ctx, cancel := context.WithTimeout(ctx, most)
 	defer cancel()
 	for pause := 10 * time.Millisecond; !done(); pause += pause / 8 {
-		select {
-		case <-ctx.Done():
+		if !overload.Sleep(ctx, pause) {
 			return false
-		case <-time.After(pause):
 		}
 	}
 	return true

@@ -2,20 +2,16 @@ package gateway
 
 import (
 	"context"
-	"errors"
 	"hash/maphash"
 	"net/netip"
 	"sync"
 	"time"
 
-	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/lru"
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
 
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/client"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/stream"
 )
 
@@ -86,64 +82,4 @@ func (t *troubles) end(cause any) {
 
 func (t *troubles) lasts(since time.Time) bool {
 	return !since.IsZero() && t.clock.Since(since) >= shortTrouble
-}
-
-const (
-	// allowanceTime is how long a batch may wait for its address's rate limit, in all. viem gives up on a request after 10 s.
-	allowanceTime = 5 * time.Second
-	// placeTime is how long one call may wait while it keeps others from a place. At the default rate, that pays for a simulation.
-	placeTime     = 250 * time.Millisecond
-	allowancePoll = 50 * time.Millisecond
-)
-
-// patient has the calls of a batch wait for the rate limit. Each repetition of a batch would pay for its first calls again, and
-// fail at the same place.
-type patient struct {
-	Sequencer
-	clock clock.Clock
-}
-
-func (p patient) Admit(ctx context.Context, cost int) error {
-	return p.persist(ctx, func() error { return p.Sequencer.Admit(ctx, cost) })
-}
-
-func (p patient) Query(ctx context.Context, q synccall.Query) (a *synccall.Answer, err error) {
-	err = p.persist(ctx, func() (err error) {
-		a, err = p.Sequencer.Query(ctx, q)
-		return err
-	})
-	return a, err
-}
-
-func (p patient) Trace(ctx context.Context, hash common.Hash) (e *client.Execution, err error) {
-	err = p.persist(ctx, func() (err error) {
-		e, err = p.Sequencer.Trace(ctx, hash)
-		return err
-	})
-	return e, err
-}
-
-func (p patient) persist(ctx context.Context, try func() error) error {
-	x := exchangeOf(ctx)
-	for waited := time.Duration(0); ; waited += allowancePoll {
-		err := try()
-		if !overRate(err) || x.carriage() != inBatch {
-			return err
-		}
-		longEnough := x.waited >= allowanceTime || x.places.Load() > 0 && waited >= placeTime
-		if longEnough || p.clock.SleepCtx(ctx, allowancePoll) != nil {
-			return err
-		}
-		x.waited += allowancePoll
-	}
-}
-
-// overRate says that this node's rate limit has refused a call, and not a client's.
-func overRate(err error) bool {
-	detailed, ok := errors.AsType[gethrpc.DataError](err)
-	if !ok {
-		return false
-	}
-	data, ours := detailed.ErrorData().(*client.ErrorData)
-	return ours && data != nil && data.Kind == kindRate
 }

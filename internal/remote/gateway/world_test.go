@@ -232,14 +232,6 @@ func (w *world) forwarded() (n int) {
 	return n
 }
 
-func (w *world) Admit(_ context.Context, cost int) (err error) {
-	w.locked(func() {
-		err = w.refusal
-		w.cost += cost
-	})
-	return err
-}
-
 func (w *world) Trace(context.Context, common.Hash) (*client.Execution, error) {
 	return nil, errors.ErrUnsupported
 }

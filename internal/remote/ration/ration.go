@@ -1,7 +1,7 @@
 // Package ration bounds what the callers of a public RPC have at the same time: the bytes of their answers, and their calls that
 // run at a client. A rate limit cannot, as a small request can have a large answer, which its caller need not read.
 //
-// One address gets half of either. Those who have no rate limit, such as the loopback, can have all.
+// One address gets half of the bytes. Those who have no rate limit, such as the loopback, can have all.
 package ration
 
 import (

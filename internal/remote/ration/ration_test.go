@@ -115,12 +115,8 @@ func TestPlaces(t *testing.T) {
 		for range 10 {
 			w.post(alice, 1, "runs")
 		}
-		require.EqualValues(t, 2, w.running.Load(), "an address has half")
-		for range 10 {
-			w.post(bob, 1, "runs")
-		}
-		batch := w.post(carol, 1000, "runs")
 		require.EqualValues(t, 4, w.running.Load())
+		batch := w.post(carol, 1000, "runs")
 		time.Sleep(patience - time.Second)
 		require.Zero(t, batch())
 		patient := w.post(carol, 1, "runs")
@@ -132,6 +128,21 @@ func TestPlaces(t *testing.T) {
 		for range w.places.refused.Range {
 			t.Error("a request that has ended is remembered")
 		}
+	})
+}
+
+func TestWhoHasFewestCallsIsNext(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		w := newWorld(t, Terms{})
+		defer close(w.end)
+		for range 50 {
+			w.post(alice, 1, "runs")
+		}
+		newcomer := w.post(bob, 1, "runs")
+		w.places.queue.Leave() // as one of alice's would
+		time.Sleep(patience)
+		require.Zero(t, newcomer())
+		require.EqualValues(t, 5, w.running.Load())
 	})
 }
 

@@ -16,10 +16,16 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/overload"
 )
 
 // These are op-node's defaults.
 const rateLimit, rateBurst = 100, 400
+
+type unobserved struct{}
+
+func (unobserved) Refused(string, overload.Class) {}
+func (unobserved) Budget(string, int)             {}
 
 // door stands between a gateway and its users.
 type door struct {
@@ -144,28 +150,15 @@ func TestBatchWithADeadNeighbour(t *testing.T) {
 func TestRateLimit(t *testing.T) {
 	n := newNode(t, 0)
 	n.door.set(stranger, nil)
-	n.spendAllowance(5)
-	require.ErrorContains(t, n.gateway.Client().Call(nil, "eth_call", remoteRead[1:]...), "429 Too Many", "refused in its second step")
-
 	n.spendAllowance(0)
-	status, replies := n.batch(chainA, slices.Repeat([]request{plainRead, remoteRead}, 20)...)
+	status, replies := n.batch(chainA, slices.Repeat([]request{plainRead, plainRead, plainRead, remoteRead}, rateLimit/2)...)
 	require.Equal(t, http.StatusOK, status)
-	require.False(t, slices.ContainsFunc(replies, reply.retried), "it has waited")
+	require.False(t, slices.ContainsFunc(replies, reply.retried), "a batch overdraws the quota")
 
-	// This one never fits. It is repeated for ten seconds, and then its first calls get their answers.
-	var tooLarge []request
-	for i := range 60 {
-		tooLarge = append(tooLarge, request{"eth_call", object{"to": counts, "data": common.Hash{byte(i)}}, "latest"})
-	}
-	n.spendAllowance(0)
-	for _, want := range []int{http.StatusTooManyRequests, http.StatusTooManyRequests, http.StatusOK} {
-		before := n.clock.Now()
-		status, replies = n.batch(chainA, tooLarge...)
-		require.Equal(t, want, status)
-		require.Equal(t, 5*time.Second, n.clock.Since(before))
-		require.Nil(t, replies[0].Error)
-		require.True(t, replies[len(replies)-1].retried())
-	}
+	status, replies = n.batch(chainA, plainRead, remoteRead)
+	require.Equal(t, http.StatusTooManyRequests, status)
+	require.True(t, replies[0].retried() && replies[1].retried())
+	require.NoError(t, n.gateway.Client().Call(nil, "eth_call", remoteRead[1:]...), "the refusal has taken a second, and so repaid the rest")
 }
 
 // These are rounds of TestGatewayIsLikeOneChain.

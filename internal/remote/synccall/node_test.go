@@ -34,9 +34,11 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/quotes"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/subsidy"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/calltree"
+	doors "github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/door"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/gateway"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/atonce"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/overload"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	watched "github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
@@ -381,7 +383,7 @@ func (n *node) restart() {
 		traced[id] = calltree.Chain{Blocks: r.Engine(), Public: r.client.Client()}
 	}
 	trees := calltree.NewReader(traced, n.records, n.clock.Now, quiet)
-	n.api = must(rpc.NewAPI(rpc.Config{Execution: trees.Execution, SlotSeconds: 1, Rate: rateLimit, Burst: rateBurst, SimulationTime: time.Hour, Credit: cfg.Credit, Now: n.clock.Now}, pool, gateway.Simulator{Core: simulating{n.runner}}, nil, nil, nil))
+	n.api = must(rpc.NewAPI(rpc.Config{Execution: trees.Execution, SlotSeconds: 1, SimulationTime: time.Hour, Credit: cfg.Credit, Now: n.clock.Now}, pool, gateway.Simulator{Core: simulating{n.runner}}, nil, nil, nil))
 	n.quotes = n.quotesOf(n.leader)
 	gateways := must(gateway.New(gateway.Config{
 		Clients:   map[sequence.ChainID]*gateway.Client{home: client, there.ID: must(gateway.Dial(there.wires.public))},
@@ -389,11 +391,12 @@ func (n *node) restart() {
 		Sets: n.exec.Sets(), Cadences: n.exec.Cadences(), FeeCap: 1, ListTime: time.Hour, Clock: n.clock, Log: quiet, Head: n.runner.Head, EtherHold: n.etherHold,
 		Engines: map[sequence.ChainID]engine.Engine{home: n.rollups[chainA].watched.Engine, there.ID: there.watched.Engine},
 		Rollups: map[sequence.ChainID]*oprollup.Config{home: n.rollups[chainA].Rollup, there.ID: there.Rollup}, Rules: stock.ChainConfig,
+		Door:   doors.New(doors.Config{Gate: overload.New(n.clock, 1000, nil, unobserved{}), Clock: n.clock, Rate: rateLimit}),
 		Behind: func() string { return map[bool]string{true: "it is behind the set"}[n.behind.Load()] },
 	}))
 	n.served = gateways
 	n.t.Cleanup(gateways.Stop)
-	server := httptest.NewServer(n.door.before(gateways.Under(n.api)))
+	server := httptest.NewServer(n.door.before(gateways))
 	n.t.Cleanup(server.Close)
 	n.url = server.URL + gateway.Path + home.String()
 	n.gateway = must(ethclient.Dial(n.url))

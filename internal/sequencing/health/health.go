@@ -109,9 +109,10 @@ func (j *judge) faultProofs() {
 // ExpiredCertificate is the What of a certificate's trouble once it is too late for a warning.
 const ExpiredCertificate = "expired"
 
-// OnlyWarns says whether a trouble leaves the node healthy. Rolling upgrades must not wait for the renewal of a valid certificate.
+// OnlyWarns says whether a trouble leaves the node healthy. Rolling upgrades must not wait for the renewal of a valid certificate,
+// nor for strangers to stop asking.
 func OnlyWarns(kind, what string) bool {
-	return kind == string(trouble.Certificate) && what != ExpiredCertificate
+	return kind == string(trouble.Overload) || kind == string(trouble.Certificate) && what != ExpiredCertificate
 }
 
 func (j *judge) troubles() {

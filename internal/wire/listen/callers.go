@@ -19,7 +19,7 @@ func Address(r *http.Request) netip.Addr {
 // IsFrom says whether a request comes from one of the ranges, or from a program on this machine.
 func IsFrom(r *http.Request, ranges []netip.Prefix) bool {
 	address := Address(r)
-	if slices.ContainsFunc(ranges, func(p netip.Prefix) bool { return p.Contains(address) }) {
+	if within(ranges, address) {
 		return true
 	}
 	passedOn := slices.ContainsFunc(indirect, func(name string) bool { return len(r.Header.Values(name)) > 0 })

@@ -30,6 +30,8 @@ type Callers struct {
 	Source func(remote string) (netip.Prefix, bool)
 	// Trusted addresses forward for many users.
 	Trusted []netip.Prefix
+	// Proxies name their users in X-Forwarded-For. They may have any number of the connections.
+	Proxies []netip.Prefix
 	// Exempt are the methods that a full port still serves, as ByMethod takes them. So it does requests without a body.
 	Exempt []string
 }
@@ -86,16 +88,16 @@ func (l *limited) Accept() (net.Conn, error) {
 	}
 	c := &counted{TCPConn: raw, from: caller{TCPAddr: raw.RemoteAddr().(*net.TCPAddr)}}
 	ip := c.from.AddrPort().Addr().Unmap().WithZone("")
-	c.from.trusted = slices.ContainsFunc(l.Trusted, func(p netip.Prefix) bool { return p.Contains(ip) })
-	if evicted := l.enter(c); evicted != nil {
+	c.from.trusted = within(l.Trusted, ip)
+	if evicted := l.enter(c, within(l.Proxies, ip)); evicted != nil {
 		_ = evicted.Close()
 	}
 	return c, nil
 }
 
-func (l *limited) enter(c *counted) (evicted *counted) {
+func (l *limited) enter(c *counted, proxy bool) (evicted *counted) {
 	source, counts, most := netip.Prefix{}, false, l.share()
-	if l.Source != nil {
+	if l.Source != nil && !proxy {
 		source, counts = l.Source(c.from.String())
 	}
 	if c.from.trusted || l.Source != nil && !counts { // so that strangers cannot shut them out

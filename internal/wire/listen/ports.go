@@ -72,6 +72,10 @@ type Server struct {
 	cancel context.CancelFunc
 }
 
+// maxHeaders is in bytes, as Node's servers have it. Headers are held before any handler can count them, and Go's default is a
+// megabyte for each connection.
+const maxHeaders = 16 << 10
+
 // Serve has the timeouts of upstream's servers, which take no listener.
 func (p Ports) Serve(host string, port int, share Share, h http.Handler) (*Server, error) {
 	l, err := p.Listen(host, port, share)
@@ -83,7 +87,7 @@ func (p Ports) Serve(host string, port int, share Share, h http.Handler) (*Serve
 	s := &Server{Addr: l.Addr().String(), cancel: cancel, http: &http.Server{
 		Handler: p.refuseSurplus(h), ConnContext: withCaller, BaseContext: func(net.Listener) context.Context { return ctx },
 		ReadTimeout: t.ReadTimeout, ReadHeaderTimeout: t.ReadHeaderTimeout, WriteTimeout: t.WriteTimeout, IdleTimeout: t.IdleTimeout,
-		ErrorLog: slog.NewLogLogger(withoutHandshakes{log.Root().Handler()}, slog.LevelWarn),
+		MaxHeaderBytes: maxHeaders, ErrorLog: slog.NewLogLogger(withoutHandshakes{log.Root().Handler()}, slog.LevelWarn),
 	}}
 	go func() { _ = s.http.Serve(l) }() // it ends with the listener
 	return s, nil

@@ -1,0 +1,127 @@
+package door
+
+import (
+	"bytes"
+	"sync"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/overload"
+)
+
+const (
+	// roomSize bounds the bytes of the requests that arrive, wait or run. Parsing makes several copies of each.
+	roomSize = 32 << 20
+	// modest is the size of a request with the largest transaction. There is half as much room again for those, as requests that
+	// run cannot make way.
+	modest = 320 << 10
+	// free is how much of each request is not counted. Its connection takes more than that.
+	free = 4 << 10
+)
+
+var errNoRoom = overload.Refusal("this node holds too many large requests, and has not run this one: send it again in a second")
+
+// room counts requests' bytes as they arrive: a declared length would let a caller take room without sending anything. When it is
+// full, the caller who holds most loses a request. So nobody keeps others out with uploads that never end.
+type room struct {
+	mu       sync.Mutex
+	total    int
+	byCaller map[string]int
+	waiting  map[*body]struct{} // those that count, and can make way
+}
+
+func newRoom() *room { return &room{byCaller: map[string]int{}, waiting: map[*body]struct{}{}} }
+
+// body is the text of one request. The room may drop it at any time until it is taken.
+type body struct {
+	room    *room
+	caller  string
+	text    bytes.Buffer
+	counted int
+	dropped bool
+}
+
+func (r *room) begin(caller string) *body { return &body{room: r, caller: caller} }
+
+// Write implements io.Writer. It never fails, since a caller who is still sending would see a reset in place of the refusal.
+func (b *body) Write(p []byte) (int, error) {
+	b.room.mu.Lock()
+	defer b.room.mu.Unlock()
+	if !b.dropped && b.growTo(b.text.Len()+len(p)) {
+		b.text.Write(p)
+	}
+	return len(p), nil
+}
+
+// reserve counts bytes that its caller has elsewhere, if there is room for them.
+func (b *body) reserve(size int) bool {
+	b.room.mu.Lock()
+	defer b.room.mu.Unlock()
+	defer delete(b.room.waiting, b)
+	return b.growTo(size)
+}
+
+func (b *body) growTo(size int) bool {
+	r, more := b.room, size-free-b.counted
+	if more <= 0 {
+		return true
+	}
+	b.add(more)
+	r.waiting[b] = struct{}{}
+	most := roomSize
+	if size <= modest {
+		most += roomSize / 2
+	}
+	for r.total > most && !b.dropped {
+		r.greediest(b).drop()
+	}
+	return !b.dropped
+}
+
+// greediest returns the largest request of the caller who holds most. Of one caller's, it is the one that grows: the others may
+// be complete.
+func (r *room) greediest(growing *body) *body {
+	worst := growing
+	for b := range r.waiting {
+		holds, most := r.byCaller[b.caller], r.byCaller[worst.caller]
+		if holds > most || worst != growing && holds == most && b.counted > worst.counted {
+			worst = b
+		}
+	}
+	return worst
+}
+
+func (b *body) add(size int) {
+	r := b.room
+	b.counted += size
+	r.total += size
+	r.byCaller[b.caller] += size
+	if r.byCaller[b.caller] == 0 {
+		delete(r.byCaller, b.caller)
+	}
+}
+
+func (b *body) drop() {
+	b.add(-b.counted)
+	delete(b.room.waiting, b)
+	b.text, b.dropped = bytes.Buffer{}, true
+}
+
+// peek returns the text so far, for a moment. It is false if that was dropped.
+func (b *body) peek() ([]byte, bool) {
+	b.room.mu.Lock()
+	defer b.room.mu.Unlock()
+	return b.text.Bytes(), !b.dropped
+}
+
+// take is peek until release.
+func (b *body) take() ([]byte, bool) {
+	b.room.mu.Lock()
+	defer b.room.mu.Unlock()
+	delete(b.room.waiting, b)
+	return b.text.Bytes(), !b.dropped
+}
+
+func (b *body) release() {
+	b.room.mu.Lock()
+	defer b.room.mu.Unlock()
+	b.drop()
+}

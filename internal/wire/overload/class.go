@@ -1,0 +1,37 @@
+package overload
+
+import "time"
+
+// Class says how large a share its requests get, and how long they wait for it.
+type Class uint8
+
+// A request may take a further seat if all that run are of lower classes. So a long simulation holds no send up.
+const (
+	// Simulation is also any other work whose cost its caller chooses, and what is not recognised.
+	Simulation Class = iota
+	Read
+	Send
+	// Paid is a send of somebody who has lately paid fees.
+	Paid
+	// Check is a question of a monitor or an execution client. It is never refused.
+	Check
+	classes
+)
+
+// forever is the patience of what is never refused.
+const forever = 24 * time.Hour
+
+// viem gives up on a request after 10 s. It repeats a read that is refused, but never a send.
+var terms = [classes]struct {
+	name     string
+	weight   float64
+	patience time.Duration
+}{
+	Simulation: {"simulation", 1, 3 * time.Second},
+	Read:       {"read", 4, 3 * time.Second},
+	Send:       {"send", 16, 4 * time.Second},
+	Paid:       {"paid", 64, 5 * time.Second},
+	Check:      {"check", 16, forever},
+}
+
+func (c Class) String() string { return terms[c].name }

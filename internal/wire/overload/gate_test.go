@@ -1,0 +1,158 @@
+package overload
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ethereum-optimism/optimism/op-service/clock"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/bubble"
+)
+
+type unobserved struct{}
+
+func (unobserved) Refused(string, Class) {}
+func (unobserved) Budget(string, int)    {}
+
+func TestOneChainsTroubleRefusesNoOthersUsers(t *testing.T) {
+	for name, c := range map[string]struct {
+		delay   time.Duration
+		failure error
+		apart   bool
+		refuses bool
+	}{
+		"its client is slow":        {delay: 300 * ms, refuses: true},
+		"it is set aside":           {delay: 300 * ms, apart: true, refuses: true},
+		"its client hangs":          {delay: time.Hour, apart: true},
+		"its client is gone":        {failure: errors.New("refused"), apart: true},
+		"its client is far away":    {delay: 8 * ms},
+		"no quorum makes its block": {},
+	} {
+		bubble.Test(t, func(t *testing.T) {
+			ctx, stop := context.WithCancel(t.Context())
+			var all sync.WaitGroup
+			g := New(clock.SystemClock, 2, []string{"1", "2"}, unobserved{})
+			all.Go(func() {
+				g.Run(ctx, Sequencer{
+					Chains: func() []Chain {
+						return []Chain{{Name: "1", Late: true, Working: c.delay > farthest, Apart: c.apart}, {Name: "2", Late: !c.apart}}
+					},
+					Probe: func(ctx context.Context, chain string) error {
+						if chain == "2" {
+							return nil
+						}
+						return errors.Join(clock.SystemClock.SleepCtx(ctx, c.delay), c.failure)
+					},
+				})
+			})
+			refused := map[string]*atomic.Int64{"1": {}, "2": {}, Common: {}}
+			for range 1000 { // each lane needs five seats
+				for lane, count := range refused {
+					all.Go(func() {
+						v := g.Visit(lane, "user")
+						defer v.Leave()
+						if v.Enter(t.Context(), Read, 0) != nil {
+							count.Add(1)
+						}
+						time.Sleep(100 * ms)
+					})
+				}
+				time.Sleep(20 * ms)
+			}
+			time.Sleep(5 * time.Second)
+			stop()
+			all.Wait()
+			require.Zero(t, refused["2"].Load(), name)
+			require.Zero(t, refused[Common].Load(), name)
+			if c.delay != time.Hour { // that depends on when its probe gives up
+				require.Equal(t, c.refuses, refused["1"].Load() > 0, name)
+			}
+		})
+	}
+}
+
+// full returns a gate whose three seats are taken by these visits.
+func full(t *testing.T, of Class) (g *Gate, seated []*Visit) {
+	g = New(clock.SystemClock, 1, nil, unobserved{})
+	for range 3 {
+		v := g.Visit("", "first")
+		require.NoError(t, v.Enter(t.Context(), of, 0))
+		seated = append(seated, v)
+	}
+	return g, seated
+}
+
+func TestWhoIsRefusedLast(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		g, seated := full(t, Check)
+		var refused []Class
+		var mu sync.Mutex
+		for _, of := range []Class{Check, Paid, Send, Read} {
+			go func() {
+				if g.Visit("", "user").Enter(t.Context(), of, 0) != nil {
+					mu.Lock()
+					defer mu.Unlock()
+					refused = append(refused, of)
+				}
+			}()
+		}
+		time.Sleep(time.Hour)
+		seated[0].Leave()
+		synctest.Wait()
+		require.Equal(t, []Class{Read, Send, Paid}, refused)
+	})
+}
+
+func TestWaitingTakesNoSeat(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		g, seated := full(t, Read)
+		ctx := With(t.Context(), seated[0])
+		first, second := Pause(ctx), Pause(ctx)
+		other := g.Visit("", "other")
+		require.NoError(t, other.Enter(t.Context(), Read, 0))
+		first()
+		second()
+		require.Equal(t, 4, g.lanes[Common].running, "it goes on at once")
+		require.ErrorIs(t, Requeue(ctx, Check), ErrBusy, "but queues before further work")
+
+		for _, v := range append(seated, other) {
+			resume := v.Pause()
+			v.Leave()
+			resume()
+		}
+		require.NoError(t, Requeue(ctx, Check), "after its visit")
+		require.Zero(t, g.lanes[Common].running)
+	})
+}
+
+func TestLongBatchQueuesAgain(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		g, seated := full(t, Read)
+		batch, began := seated[0], time.Now()
+		go g.Visit("", "other").Enter(t.Context(), Read, 0)
+		synctest.Wait()
+		require.NoError(t, batch.Enter(t.Context(), Read, 0), "it has hardly begun")
+		time.Sleep(quantum)
+		for range 1000 {
+			require.ErrorIs(t, batch.Enter(t.Context(), Read, 0), ErrBusy)
+		}
+		require.Equal(t, quantum+terms[Read].patience, time.Since(began), "only its first call has waited")
+	})
+}
+
+func BenchmarkVisit(b *testing.B) {
+	g := New(clock.SystemClock, 2, nil, unobserved{})
+	for b.Loop() {
+		v := g.Visit("", "192.0.2.1/32")
+		_ = v.Enter(b.Context(), Send, 300)
+		v.Pause()()
+		v.Leave()
+	}
+}

@@ -1,0 +1,269 @@
+package overload
+
+import (
+	"cmp"
+	"container/heap"
+	"container/list"
+	"math"
+	"time"
+
+	"github.com/ethereum/go-ethereum/common/lru"
+)
+
+const (
+	// remembered is the number of callers whose use a class keeps.
+	remembered = 1 << 14
+	// forgiveness is the time in which a caller's lead over the others halves.
+	forgiveness = 10 * time.Second
+	// firstGuess is the price of a caller's first request. It goes after those that are known to be cheap, and before the dear ones.
+	firstGuess = 5 * time.Millisecond
+	// perByte is about what a byte takes to parse. It only orders requests whose time is not known yet.
+	perByte = 20 * time.Nanosecond
+)
+
+// lane is a fair queue before some seats. It does no I/O and reads no clock.
+//
+// Classes and callers have accounts of the seconds that they were served, and the lowest is next. Whoever has been idle starts
+// level with the others. A request prepays what is usual for its caller, and settles when it leaves.
+type lane struct {
+	budget  budget
+	classes [classes]class
+	level   float64 // of the classes
+	running int
+	waiting int
+	tickets uint64
+
+	queuedAt time.Time // since when somebody waits
+	waited   bool      // since the budget's last step
+	most     int       // likewise, of those that run
+}
+
+type class struct {
+	served  float64 // over its weight
+	level   float64 // what each of its flows would have had, with equal shares
+	usual   float64 // what its requests take
+	running int
+	flows   lru.BasicLRU[string, *flow]
+	queue   flowHeap // those with tickets
+}
+
+// flow is one caller's requests of one class.
+type flow struct {
+	served  float64
+	usual   float64 // what its requests take; 0: not known yet
+	doubted bool    // one was refused, while others still wait
+	seen    time.Time
+	tickets list.List
+	// due is served after its first ticket, and number is that ticket's. They order the queue, in which it has this index.
+	due    float64
+	number uint64
+	index  int
+}
+
+// ticket is a request that waits for a seat, or has one.
+type ticket struct {
+	class  Class
+	flow   *flow
+	bytes  int
+	number uint64
+	place  *list.Element // nil: it does not wait
+
+	prepaid  float64
+	seatedAt time.Time
+	// seated is closed when its wait ends with a seat. Optional.
+	seated chan struct{}
+}
+
+func newLane(cores int) *lane {
+	l := &lane{budget: newBudget(cores)}
+	for i := range l.classes {
+		l.classes[i].flows = lru.NewBasicLRU[string, *flow](remembered)
+	}
+	return l
+}
+
+// follow has the budget take in the signals of a moment.
+func (l *lane) follow(now time.Time, s signals) {
+	d := demand{waited: l.waited, most: l.most}
+	if l.waiting > 0 {
+		d.queued = now.Sub(l.queuedAt)
+	}
+	if l.budget.follow(now, s, d) {
+		l.waited, l.most = false, l.running
+	}
+	l.dispatch(now)
+}
+
+// crowded says whether the budget needs signals.
+func (l *lane) crowded() bool {
+	return l.waited || float64(l.most) > l.budget.least() || !l.budget.atRest()
+}
+
+// join queues a request, which may get a seat at once. One that has begun goes before its caller's others.
+func (l *lane) join(now time.Time, caller string, of Class, bytes int, begun bool) *ticket {
+	c := &l.classes[of]
+	f := c.flowOf(now, caller)
+	l.tickets++
+	t := &ticket{class: of, flow: f, bytes: bytes, number: l.tickets}
+	if l.waiting == 0 {
+		l.queuedAt = now
+	}
+	l.waiting++
+	if len(c.queue) == 0 {
+		c.served = max(c.served, l.level)
+	}
+	if f.tickets.Len() == 0 {
+		heap.Push(&c.queue, f)
+	}
+	if begun {
+		t.place = f.tickets.PushFront(t)
+	} else {
+		t.place = f.tickets.PushBack(t)
+	}
+	c.reorder(f)
+	l.dispatch(now)
+	return t
+}
+
+func (c *class) flowOf(now time.Time, caller string) *flow {
+	f, known := c.flows.Get(caller)
+	if !known {
+		f = &flow{seen: now}
+		c.flows.Add(caller, f)
+	}
+	lead := f.served - c.level
+	if lead > 0 || f.tickets.Len() == 0 {
+		f.served = c.level + max(0, lead)*math.Exp2(-now.Sub(f.seen).Seconds()/forgiveness.Seconds())
+	}
+	f.seen = now
+	return f
+}
+
+// price is what a request will probably take. Those who keep asking in vain do not count as newcomers, or a real one would wait
+// until each of them has had a turn.
+func (c *class) price(t *ticket) float64 {
+	guess := firstGuess.Seconds()
+	if t.flow.doubted {
+		guess = max(guess, c.usual)
+	}
+	return cmp.Or(t.flow.usual, guess) + (time.Duration(t.bytes) * perByte).Seconds()
+}
+
+// reorder follows a change of a flow's account or tickets.
+func (c *class) reorder(f *flow) {
+	if first := f.tickets.Front(); first != nil {
+		t := first.Value.(*ticket)
+		f.due, f.number = f.served+c.price(t), t.number
+		heap.Fix(&c.queue, f.index)
+	}
+}
+
+// dispatch gives all free seats away.
+func (l *lane) dispatch(now time.Time) {
+	for c := l.next(); c != nil; c = l.next() {
+		t := c.queue[0].tickets.Front().Value.(*ticket)
+		l.level = max(l.level, c.served)
+		l.unqueue(t)
+		l.seat(now, t, c.price(t))
+		if t.seated != nil {
+			close(t.seated)
+		}
+	}
+	l.waited = l.waited || l.waiting > 0
+}
+
+// next returns the class that gets a seat now, or nil.
+func (l *lane) next() (best *class) {
+	limit := l.budget.limit()
+	if limit == 0 {
+		return nil
+	}
+	for i := len(l.classes) - 1; i >= 0; i-- {
+		c := &l.classes[i]
+		if l.running >= limit && c.running > 0 { // only the classes above it may overtake
+			break
+		}
+		if len(c.queue) > 0 && (best == nil || c.served < best.served) {
+			best = c
+		}
+	}
+	return best
+}
+
+func (l *lane) unqueue(t *ticket) {
+	c, f := &l.classes[t.class], t.flow
+	f.tickets.Remove(t.place)
+	t.place = nil
+	l.waiting--
+	if f.tickets.Len() == 0 {
+		heap.Remove(&c.queue, f.index)
+	}
+}
+
+// seat gives a request a seat, whether one is free or not.
+func (l *lane) seat(now time.Time, t *ticket, prepaid float64) {
+	t.seatedAt, t.prepaid = now, prepaid
+	l.classes[t.class].running++
+	l.running++
+	l.most = max(l.most, l.running)
+	l.charge(t, prepaid)
+}
+
+// leave frees a request's seat, and settles its account.
+func (l *lane) leave(now time.Time, t *ticket) {
+	c, f := &l.classes[t.class], t.flow
+	took := now.Sub(t.seatedAt).Seconds()
+	if t.prepaid > 0 { // else it is the rest of a request
+		f.usual = (cmp.Or(f.usual, took) + took) / 2
+		c.usual += (took - c.usual) / 8
+	}
+	sharing := len(c.queue)
+	if f.tickets.Len() == 0 {
+		sharing++
+	}
+	c.level += took / float64(sharing)
+	c.running--
+	l.running--
+	l.charge(t, took-t.prepaid)
+}
+
+// giveUp takes a request out of the queue.
+func (l *lane) giveUp(t *ticket) {
+	l.unqueue(t)
+	t.flow.doubted = t.flow.tickets.Len() > 0
+	l.classes[t.class].reorder(t.flow)
+}
+
+func (l *lane) charge(t *ticket, seconds float64) {
+	c := &l.classes[t.class]
+	c.served += seconds / terms[t.class].weight
+	t.flow.served += seconds
+	c.reorder(t.flow)
+}
+
+// flowHeap implements heap.Interface.
+type flowHeap []*flow
+
+func (h flowHeap) Len() int { return len(h) }
+
+func (h flowHeap) Less(i, j int) bool {
+	return cmp.Or(cmp.Compare(h[i].due, h[j].due), cmp.Compare(h[i].number, h[j].number)) < 0
+}
+
+func (h flowHeap) Swap(i, j int) {
+	h[i], h[j] = h[j], h[i]
+	h[i].index, h[j].index = i, j
+}
+
+func (h *flowHeap) Push(f any) {
+	f.(*flow).index = len(*h)
+	*h = append(*h, f.(*flow))
+}
+
+func (h *flowHeap) Pop() any {
+	last := len(*h) - 1
+	f := (*h)[last]
+	(*h)[last] = nil
+	*h = (*h)[:last]
+	return f
+}
