@@ -2,9 +2,6 @@ package rpc
 
 import (
 	"math/big"
-	"net/http"
-	"net/http/httptest"
-	"strings"
 	"testing"
 	"time"
 
@@ -13,10 +10,7 @@ import (
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/stretchr/testify/require"
 
-	oprpc "github.com/ethereum-optimism/optimism/op-service/rpc"
-
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/credit"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/bubble"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 )
 

@@ -17,7 +17,6 @@ import (
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
 	"github.com/stretchr/testify/require"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ethrpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ration"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/wait"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"

@@ -71,8 +71,6 @@ type world struct {
 	pooled   []hexutil.Bytes
 	watched  *engine.WatchedCall // nil: the engine cannot watch
 	head     dryrun.Head
-	refusal  error // of Admit
-	cost     int   // of all that was admitted
 }
 
 func newWorld(t *testing.T, changes ...func(*Config)) *world {

@@ -149,6 +149,8 @@ func (c *class) price(t *ticket) float64 {
 	return cmp.Or(t.flow.usual, guess) + (time.Duration(t.bytes) * perByte).Seconds()
 }
 
+func (c *class) first() *ticket { return c.queue[0].tickets.Front().Value.(*ticket) }
+
 // reorder follows a change of a flow's account or tickets.
 func (c *class) reorder(f *flow) {
 	if first := f.tickets.Front(); first != nil {
@@ -161,7 +163,7 @@ func (c *class) reorder(f *flow) {
 // dispatch gives all free seats away.
 func (l *lane) dispatch(now time.Time) {
 	for c := l.next(); c != nil; c = l.next() {
-		t := c.queue[0].tickets.Front().Value.(*ticket)
+		t := c.first()
 		l.level = max(l.level, c.served)
 		l.unqueue(t)
 		l.seat(now, t, c.price(t))
@@ -172,9 +174,10 @@ func (l *lane) dispatch(now time.Time) {
 	l.waited = l.waited || l.waiting > 0
 }
 
-// next returns the class that gets a seat now, or nil.
+// next returns the class that gets a seat now, or nil. It is the one that will have had least after its first request. So a class
+// saves up for a dear request, and its cheap ones need not wait for a debt.
 func (l *lane) next() (best *class) {
-	limit := l.budget.limit()
+	least, limit := math.Inf(1), l.budget.limit()
 	if limit == 0 {
 		return nil
 	}
@@ -183,8 +186,11 @@ func (l *lane) next() (best *class) {
 		if l.running >= limit && c.running > 0 { // only the classes above it may overtake
 			break
 		}
-		if len(c.queue) > 0 && (best == nil || c.served < best.served) {
-			best = c
+		if len(c.queue) == 0 {
+			continue
+		}
+		if after := c.served + c.price(c.first())/terms[i].weight; after < least {
+			best, least = c, after
 		}
 	}
 	return best
