@@ -27,7 +27,7 @@ const (
 	CodeNotSender     = -38110 // no sender of the bundle has signed the cancellation
 	CodeNotPending    = -38111 // the bundle does not wait any more
 	CodeSubscription  = -38112 // there are too many subscriptions, or this one has ended
-	// CodeRate: too many requests from one address: slow down. Providers use the same code, so wallets
+	// CodeRate: too many requests, from one address or for the node: slow down. Providers use the same code, so wallets
 	// and libraries wait and try again.
 	CodeRate = -32005
 )

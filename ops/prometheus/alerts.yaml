@@ -432,6 +432,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: the client behind the gateway of chain {{ $labels.what }} does not answer"
           runbook_url: docs/runbook.md#gatewaydown
+      - alert: Overloaded
+        expr: op_shared_sequencer_trouble{kind="overload"} == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} refuses requests to {{ $labels.what }}, so that blocks stay on time"
+          runbook_url: docs/runbook.md#overloaded
       - alert: CertificateExpires
         expr: op_shared_sequencer_trouble{kind="certificate"} == 1
         for: 1m

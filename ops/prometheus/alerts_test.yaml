@@ -832,6 +832,19 @@ tests:
             exp_annotations:
               summary: 'a:7300: the client behind the gateway of chain 901 does not answer'
               runbook_url: docs/runbook.md#gatewaydown
+  - name: Overloaded
+    interval: 15s
+    input_series:
+      - {series: 'op_shared_sequencer_trouble{instance="a:7300", job="op-node", kind="overload", what="901"}', values: '_x40 1x60'}
+    alert_rule_test:
+      - {eval_time: 10m30s, alertname: Overloaded, exp_alerts: []}
+      - eval_time: 13m
+        alertname: Overloaded
+        exp_alerts:
+          - exp_labels: {severity: "warning", instance: "a:7300", job: "op-node", kind: "overload", what: "901"}
+            exp_annotations:
+              summary: 'a:7300 refuses requests to 901, so that blocks stay on time'
+              runbook_url: docs/runbook.md#overloaded
   - name: CertificateExpires
     interval: 15s
     input_series:

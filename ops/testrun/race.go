@@ -13,7 +13,7 @@ var core = []string{
 	"op-shared-sequencer/bundlepool", "op-shared-sequencer/executor", "op-shared-sequencer/ledger", "op-shared-sequencer/rotation",
 	"op-shared-sequencer/rpc", "op-shared-sequencer/stream", "op-shared-sequencer/l1",
 	"internal/consensus", "internal/market/bundlegossip", "internal/market/intake", "internal/messages/backlog",
-	"internal/remote/gateway", "internal/wire/jsonrpc", "internal/wire/pulse",
+	"internal/remote/door", "internal/remote/gateway", "internal/wire/jsonrpc", "internal/wire/overload", "internal/wire/pulse",
 }
 
 // bystanders are libraries that tests link, but hardly run. They compile sooner without the optimiser.

@@ -57,7 +57,7 @@ var subjects = map[string]string{
 	"system/TestStockReplicas":         "go.mod ops/scripts/stock.sh op-node/gossipkey",
 	"system/TestMixedVersions": "ops/releases spec internal/consensus internal/wire op-shared-sequencer/ledger " +
 		"op-shared-sequencer/protocol op-shared-sequencer/rotation op-shared-sequencer/sequence",
-	"system/TestChaosOfRequests": "op-e2e/internal/excess internal/market/intake internal/remote/gateway internal/remote/ration " +
+	"system/TestChaosOfRequests": "op-e2e/internal/excess internal/market/intake internal/remote/door internal/remote/gateway internal/remote/ration " +
 		"op-shared-sequencer/rpc op-shared-sequencer/wallet",
 	"system/TestChaosOfAFaultyLeader": "op-e2e/cmd/faulty-leader internal/consensus/forecast internal/consensus/participant internal/timing/limits internal/timing/slowness internal/timing/turns",
 	"system/TestChaos": "op-e2e/internal/chaos internal/consensus internal/sequencing internal/timing op-shared-sequencer/builder op-shared-sequencer/chains " +
