@@ -25,6 +25,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ethereum/go-ethereum/internal/largeanswer"
 	"github.com/ethereum/go-ethereum/rpc"
 )
 
@@ -120,7 +121,11 @@ func (l *publicLimits) AdmitCall(ctx context.Context, call rpc.RecordedMsg) (_ c
 		in.leave()
 		return ctx, nil, tryAgain(tooManyAnswers)
 	}
-	return ctx, in.leave, nil
+	encoded := largeanswer.Track(ctx)
+	return ctx, func() {
+		encoded()
+		in.leave()
+	}, nil
 }
 
 const tooManyAnswers = "this node holds too many large answers"

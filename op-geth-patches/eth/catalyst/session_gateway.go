@@ -26,6 +26,7 @@ import (
 	"github.com/ethereum/go-ethereum/core/vm"
 	"github.com/ethereum/go-ethereum/internal/ethapi"
 	"github.com/ethereum/go-ethereum/internal/ethapi/override"
+	"github.com/ethereum/go-ethereum/internal/largeanswer"
 	"github.com/ethereum/go-ethereum/miner"
 	"github.com/ethereum/go-ethereum/rpc"
 )
@@ -91,6 +92,9 @@ type CallWatched struct {
 
 // WatchCall is eth_call, and also says whether that very run has called an address.
 func (api *SessionAPI) WatchCall(ctx context.Context, watch common.Address, args ethapi.TransactionArgs, block *rpc.BlockNumberOrHash, accounts *override.StateOverride, header *override.BlockOverrides) *CallWatched {
+	if isRequest := rpc.PeerInfoFromContext(ctx).Transport != ""; isRequest { // whose context ends once the answer is written
+		context.AfterFunc(ctx, largeanswer.Track(ctx))
+	}
 	out := new(CallWatched)
 	backend := tracedBackend{api.eth.APIBackend, miner.WatchCalls(watch, &out.Reaches)}
 	result, err := ethapi.NewBlockChainAPI(backend).Call(ctx, args, block, accounts, header)

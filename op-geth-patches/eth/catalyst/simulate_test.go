@@ -16,13 +16,17 @@
 package catalyst
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
+	"runtime"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/internal/largeanswer"
 	"github.com/ethereum/go-ethereum/rpc"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -127,4 +131,27 @@ func TestLongReasonIsOnlyInTheData(t *testing.T) {
 		require.Less(t, len(err.Error()), size/8, method)
 		require.Equal(t, hexutil.Encode(revert), err.(rpc.DataError).ErrorData(), method)
 	}
+}
+
+func TestLargeAnswersWaitForATurn(t *testing.T) {
+	n := startOpNode(t, opNodeOptions{})
+	for range max(runtime.GOMAXPROCS(0)/2, 1) {
+		other, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		defer largeanswer.Track(other)()
+		require.NoError(t, largeanswer.Await(other, 1<<20))
+	}
+	ask := func(watched bool) error {
+		ctx, giveUp := context.WithTimeout(t.Context(), 3*time.Second)
+		defer giveUp()
+		params := []any{common.Address{}, map[string]any{"to": opEcho}, "latest", map[common.Address]any{
+			opEcho: map[string]string{"code": "0x621000005ff3"},
+		}}
+		if watched {
+			return n.stack.Attach().CallContext(ctx, nil, "engine_watchCall", params...)
+		}
+		return n.stack.Attach().Call(nil, "eth_call", params[1:]...)
+	}
+	require.NoError(t, ask(false), "the operator's own call")
+	require.ErrorIs(t, ask(true), context.DeadlineExceeded, "a gateway's user")
 }

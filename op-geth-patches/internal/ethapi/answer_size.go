@@ -16,10 +16,12 @@
 package ethapi
 
 import (
+	"context"
 	"fmt"
 
 	"github.com/ethereum/go-ethereum/core"
 	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/internal/largeanswer"
 )
 
 const (
@@ -36,15 +38,42 @@ func LogSize(log *types.Log) int {
 	return fields + topic*len(log.Topics) + 2*len(log.Data)
 }
 
+// AwaitLogs is largeanswer.Await for an answer of logs.
+func AwaitLogs(ctx context.Context, logs []*types.Log) error {
+	return largeanswer.Await(ctx, sizeOfLogs(logs))
+}
+
+func awaitReceipts(ctx context.Context, receipts ...*types.Receipt) error {
+	const fields = 1200
+	size := 0
+	for _, receipt := range receipts {
+		size += fields + sizeOfLogs(receipt.Logs)
+	}
+	return largeanswer.Await(ctx, size)
+}
+
+func awaitOutput(ctx context.Context, output []byte) error {
+	return largeanswer.Await(ctx, 2*len(output))
+}
+
+func (sim *simulator) awaitAnswer(ctx context.Context) error {
+	return largeanswer.Await(ctx, sim.answerSize)
+}
+
+func sizeOfLogs(logs []*types.Log) (size int) {
+	for _, log := range logs {
+		size += LogSize(log)
+	}
+	return size
+}
+
 // countAnswer adds the result of a call to the simulation's answer, and refuses one that is too large.
 func (sim *simulator) countAnswer(result *core.ExecutionResult, logs []*types.Log) error {
 	sim.answerSize += 2 * len(result.ReturnData)
 	if result.Failed() {
 		sim.answerSize += 6 * min(len(result.ReturnData), maxReasonSize)
 	}
-	for _, log := range logs {
-		sim.answerSize += LogSize(log)
-	}
+	sim.answerSize += sizeOfLogs(logs)
 	if sim.answerSize > maxSimulationSize {
 		return &clientLimitExceededError{fmt.Sprintf("the outputs and logs of the calls have more than %d MiB: simulate fewer calls at a time", maxSimulationSize>>20)}
 	}
