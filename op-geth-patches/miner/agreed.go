@@ -26,6 +26,7 @@ import (
 // operators have agreed on them, so the pool refuses transactions that contradict the block from
 // then on.
 func (b *SealedBlock) Insert() error {
+	defer b.miner.intake.yield()()
 	if err := b.miner.chain.InsertSealed(b.Block, b.Receipts, b.State); err != nil {
 		return err
 	}

@@ -51,6 +51,7 @@ func (s *Session) Execute(ctx context.Context, txs []*types.Transaction, atomic 
 	if err := s.usable(); err != nil {
 		return nil, err
 	}
+	defer s.miner.intake.yield()()
 	return s.executeAll(ctx, txs, atomic)
 }
 

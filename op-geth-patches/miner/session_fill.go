@@ -16,9 +16,11 @@
 package miner
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"math/big"
 	"slices"
 	"sync/atomic"
@@ -48,6 +50,9 @@ type FillOptions struct {
 	// over a large transaction in favour of smaller ones.
 	EnoughGas uint64
 	MinTime   time.Duration
+	// MinRun is how long the fill goes on after its first transaction, whatever MaxTime and EnoughGas say. Until then it may
+	// take Patience in all. With a full pool and a busy processor, MaxTime can pass before the pool has even been read.
+	MinRun, Patience time.Duration
 	// Progress receives now and then the encoded transactions that a long fill has added since the last call. Optional.
 	Progress func(txs [][]byte)
 }
@@ -72,6 +77,8 @@ const (
 
 	// poolPoll is the interval at which a Fill checks whether the pool has reached the parent.
 	poolPoll = time.Millisecond
+
+	never time.Duration = math.MaxInt64
 )
 
 // Fill adds transactions from the pool in the order of o.Order, by default the stock
@@ -90,13 +97,14 @@ func (s *Session) Fill(ctx context.Context, o FillOptions) (results []SessionRes
 	if err := s.usable(); err != nil {
 		return nil, nil, err
 	}
-	signal, done := s.newSignal(ctx, o.MaxTime)
+	defer s.miner.intake.yield()()
+	signal, done := s.newSignal(ctx)
 	defer done()
 	defer s.endWhenDue(signal, o)()
 	if s.params.noTxs {
 		return nil, nil, nil
 	}
-	if err := s.awaitPool(signal, o.MaxTime); err != nil {
+	if err := s.awaitPool(signal, o.longest()); err != nil {
 		return nil, nil, err
 	}
 	before, err := s.push()
@@ -132,7 +140,7 @@ func (s *Session) Interrupt() {
 
 // newSignal makes the interrupt signal of a Fill. Each has its own, so that a late timer of
 // one Fill does not end the next.
-func (s *Session) newSignal(ctx context.Context, maxTime time.Duration) (*atomic.Int32, func()) {
+func (s *Session) newSignal(ctx context.Context) (*atomic.Int32, func()) {
 	signal := new(atomic.Int32)
 	s.intrMu.Lock()
 	s.running = signal
@@ -142,35 +150,46 @@ func (s *Session) newSignal(ctx context.Context, maxTime time.Duration) (*atomic
 	}
 	s.intrMu.Unlock()
 
-	expire := func() { signal.Store(commitInterruptTimeout) }
-	stopCtx := context.AfterFunc(ctx, expire)
-	stopTimer := func() bool { return true }
-	if maxTime > 0 {
-		stopTimer = time.AfterFunc(maxTime, expire).Stop
-	}
+	stop := context.AfterFunc(ctx, func() { signal.Store(commitInterruptTimeout) })
 	return signal, func() {
-		stopCtx()
-		stopTimer()
+		stop()
 		s.intrMu.Lock()
 		s.running = nil
 		s.intrMu.Unlock()
 	}
 }
 
-// endWhenDue checks a fill's gas and time after each transaction, until stop is called. In a busy process, the goroutine of
-// the signal's timer runs late.
+// longest is how long a fill may take that has not run a transaction yet. 0: no bound.
+func (o *FillOptions) longest() time.Duration {
+	if o.MaxTime <= 0 {
+		return 0
+	}
+	return max(o.MaxTime, o.Patience)
+}
+
+// endWhenDue ends a fill by its gas and its time, until stop is called. It checks both after each transaction: in a busy
+// process, the goroutine of a timer runs late.
 func (s *Session) endWhenDue(signal *atomic.Int32, o FillOptions) (stop func()) {
 	env := s.env
 	began, before := time.Now(), env.gasPool.CumulativeUsed()
+	timer := time.AfterFunc(cmp.Or(o.longest(), never), func() { signal.Store(commitInterruptTimeout) })
+	minTime, maxTime, first := o.MinTime, cmp.Or(o.MaxTime, never), true
 	env.applied = func() {
 		took, gas := time.Since(began), env.gasPool.CumulativeUsed()-before
-		hasEnough := o.EnoughGas > 0 && gas >= o.EnoughGas && took >= o.MinTime
-		timedOut := o.MaxTime > 0 && took >= o.MaxTime
-		if hasEnough || timedOut {
+		if first {
+			least := min(took+o.MinRun, o.Patience)
+			minTime, maxTime, first = max(minTime, least), max(maxTime, least), false
+			timer.Reset(maxTime - took)
+		}
+		hasEnough := o.EnoughGas > 0 && gas >= o.EnoughGas && took >= minTime
+		if hasEnough || took >= maxTime {
 			signal.Store(commitInterruptResolve)
 		}
 	}
-	return func() { env.applied = nil }
+	return func() {
+		timer.Stop()
+		env.applied = nil
+	}
 }
 
 // awaitPool waits until the pool has been reset to the parent. Before that it offers

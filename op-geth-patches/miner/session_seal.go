@@ -44,6 +44,7 @@ func (s *Session) Seal(ctx context.Context) (*SealedBlock, error) {
 		return nil, ErrSessionClosed
 	}
 	s.closed = true
+	defer s.miner.intake.yield()()
 	defer s.env.discard()
 	if s.broken != nil {
 		return nil, s.broken

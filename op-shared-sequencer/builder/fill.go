@@ -130,6 +130,7 @@ func (d *draft) fillBlock(ctx context.Context, f *filled) error {
 		return err
 	}
 	began := d.Clock.Now()
+	f.opts.MinRun, f.opts.Patience = d.Times.MinFill, d.patienceOfFill(began)
 	res, _, err := f.Session.Fill(ctx, f.opts)
 	took, target := d.Clock.Since(began), f.opts.Target
 	var bytes, gas uint64

@@ -26,6 +26,27 @@ func (t *Times) forFill(start time.Time) time.Duration {
 	return max(min(planned, left), t.MinFill)
 }
 
+// isLate says whether less time is left than a fill gets in any case.
+func (t *Times) isLate(now time.Time) bool { return t.Cut.Sub(now)-t.Rest <= t.MinFill }
+
+// patienceOfFill is how long a fill that begins now may take to run transactions for MinFill. Before its first one it waits
+// until the mempool has dropped the parent's transactions, and then reads and sorts all others. A late slot begins right after
+// its parent, so with a full mempool that takes longer than MinFill. The chain would pay for it in every block, and carry nothing.
+func (d *draft) patienceOfFill(now time.Time) time.Duration {
+	underBacklog := d.Times.Slack > 0
+	if !underBacklog && !d.Times.isLate(now) {
+		return 0
+	}
+	spare := d.Times.Patience / 2 // a leader that used all of every round would run into debt, and be skipped
+	// Patience counts from the first fill, so a refill gets only what is left of it.
+	for left := d.Times.Patience - now.Sub(d.order.FillBegan); left > d.Times.MinFill; left -= left / 4 {
+		if d.Pressed == nil || !d.Pressed(left+spare) {
+			return left
+		}
+	}
+	return 0
+}
+
 // target turns a fill's time into gas, at a chain's usual rate. There is none if the rate is unknown. Its times bound the
 // harm of a wrong rate.
 func (t *Times) target(start time.Time, planned time.Duration, gasPerSecond float64) engine.FillTarget {

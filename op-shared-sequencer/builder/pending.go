@@ -95,9 +95,11 @@ func (b *bundling) runBundle(ctx context.Context, e *bundlepool.Entry, until tim
 		b.draft.Log.Warn("Bundle waits: its transactions in earlier blocks cannot be read", "bundle", e.Hash, "slot", b.draft.Slot, "err", err)
 		return nil
 	}
+	asked := b.draft.Clock.Now()
 	if err := b.draft.readRoom(ctx, b.chains(e)...); err != nil {
 		return err
 	}
+	b.time.waited(b.draft.Clock.Since(asked))
 	if len(kept) == 0 {
 		if waits, err := b.queues(ctx, e); waits || err != nil {
 			return err

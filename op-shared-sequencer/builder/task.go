@@ -134,6 +134,9 @@ type Times struct {
 	Early time.Duration
 	// Slack is how long after the cut a fill may end that has begun late, or is slower than usual.
 	Slack time.Duration
+	// Patience is how long a late slot, or one under a backlog, waits for busy clients to run some work, unless the leader is
+	// Pressed. A fill may take all of it to get its MinFill, and half goes to the first bundle once the slot's timestamp has passed.
+	Patience time.Duration
 }
 
 // Ordering says who gets room first.

@@ -35,6 +35,11 @@ func (t *timing) beginPass(start time.Time, tried int) {
 	}
 }
 
+// waited gives back time in which no bundle could run, because a client was reading its mempool.
+func (t *timing) waited(d time.Duration) {
+	t.leastUntil, t.lastBegin, t.overtime = t.leastUntil.Add(d), t.lastBegin.Add(d), t.overtime.Add(d)
+}
+
 // mayBegin says whether another bundle may, without overtime.
 func (t *timing) mayBegin(until time.Time) bool {
 	now := t.Clock.Now()
@@ -63,10 +68,19 @@ func (t *timing) beginTurn(nth int, earlier outcome.Cause, until time.Time) turn
 		u.share = 0
 	}
 	if u.first { // an auction has taken some time
-		t.overtime = now.Add(fairShare)
+		t.overtime = now.Add(t.shareOfFirst(now))
 	}
 	u.extends = u.first || earlier != outcome.NoTime
 	return u
+}
+
+// shareOfFirst is the time of the bundle that is first in line. Clients that make slots late answer every call slowly, and would
+// let no bundle finish in a fairShare.
+func (t *timing) shareOfFirst(now time.Time) time.Duration {
+	if overdue := now.After(time.Unix(int64(t.Slot), 0)); overdue {
+		return max(fairShare, t.Times.Patience/2)
+	}
+	return fairShare
 }
 
 func (t *timing) isOver(u turn) bool {
@@ -89,4 +103,11 @@ func (t *timing) endTurn(u turn, ended time.Time) bool {
 	took := t.beforeFills() && ended.After(due) && t.overtime.After(due)
 	t.tookOvertime = t.tookOvertime || took
 	return took
+}
+
+func laterOf(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
 }

@@ -163,14 +163,20 @@ func (w *wallets) timeLeft(until time.Time) time.Duration {
 
 // run searches until the time is over. A late slot has as long for that as for bundles.
 func (w *wallets) run(ctx context.Context, until time.Time) error {
-	line, now := w.lineUp(), w.draft.Clock.Now()
-	until = now.Add(max(until.Sub(now), w.draft.Times.MinFill/2))
+	line := w.lineUp()
+	least := w.draft.Clock.Now().Add(w.draft.Times.MinFill / 2)
 	for ctx.Err() == nil {
-		tx, cover := line.Next(w.timeLeft(until))
+		tx, cover := line.Next(w.timeLeft(laterOf(until, least)))
 		if tx == nil {
 			break
 		}
-		result, err := w.takeTurn(ctx, &search{walletTx: w.lined[tx.Bundle], cover: cover, until: until})
+		s, asked := &search{walletTx: w.lined[tx.Bundle], cover: cover}, w.draft.Clock.Now()
+		if err := w.draft.readRoom(ctx, s.chains()...); err != nil {
+			return err
+		}
+		least = least.Add(w.draft.Clock.Since(asked)) // a client has read its mempool
+		s.until = laterOf(until, least)
+		result, err := w.takeTurn(ctx, s)
 		switch {
 		case err != nil:
 			return err

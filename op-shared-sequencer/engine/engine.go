@@ -261,6 +261,9 @@ type FillOptions struct {
 	Progress func(txs [][]byte)
 	// Target takes the place of MaxTime, unless it is zero. An engine may ignore it, as an op-geth of an earlier release does.
 	Target FillTarget
+	// MinRun is how long the fill goes on after its first transaction, whatever MaxTime and Target say. Until then it may take
+	// Patience in all. An op-geth of an earlier release ignores both.
+	MinRun, Patience time.Duration
 }
 
 // FillTarget ends a fill with the transaction that reaches some gas, but not before MinTime, and at MaxTime in any case.

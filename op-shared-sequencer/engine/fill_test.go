@@ -93,6 +93,20 @@ func TestFill(t *testing.T) {
 				require.NoError(t, s.Discard(ctx))
 			}
 		})
+		r.step("its time has passed before its first transaction", func(t *testing.T) {
+			for minRun, want := range map[time.Duration]int{0: 1, time.Minute: 4} {
+				for _, target := range []engine.FillTarget{{}, {Gas: 1, MaxTime: time.Minute}} {
+					if minRun == 0 && target.Gas == 0 { // the wire's millisecond may hold more
+						continue
+					}
+					s := r.open()
+					res, _, err := s.Fill(ctx, engine.FillOptions{MaxTime: time.Nanosecond, Target: target, MinRun: minRun, Patience: time.Minute})
+					require.NoError(t, err)
+					require.Len(t, res, want, "%v, %+v", minRun, target)
+					require.NoError(t, s.Discard(ctx))
+				}
+			}
+		})
 		s := r.open()
 		r.step("gas for one transfer", func(t *testing.T) {
 			res, _, err := s.Fill(ctx, engine.FillOptions{MaxGas: params.TxGas, MaxTime: time.Minute, Skip: skip})

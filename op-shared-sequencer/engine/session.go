@@ -235,6 +235,7 @@ func (s *clientSession) Fill(ctx context.Context, opts FillOptions) ([]TxResult,
 	args := wireFill{
 		MaxGas: hexutil.Uint64(opts.MaxGas), MaxBytes: hexutil.Uint64(opts.MaxBytes), MaxMs: millis(opts.MaxTime),
 		Skip: opts.Skip, Interop: opts.Interop, Reject: opts.Reject, Order: opts.Order,
+		MinRunMs: millis(opts.MinRun), PatienceMs: millis(opts.Patience),
 	}
 	if target := opts.Target; target != (FillTarget{}) {
 		args.Target = &wireTarget{Gas: hexutil.Uint64(target.Gas), MinMs: millis(target.MinTime), MaxMs: millis(opts.Longest())}
@@ -249,7 +250,7 @@ func (s *clientSession) Fill(ctx context.Context, opts FillOptions) ([]TxResult,
 		defer s.watchFill(ctx, opts.Progress)()
 	}
 	var wire wireFilled
-	if err := s.callLonger(ctx, opts.Longest(), &wire, method, args); err != nil {
+	if err := s.callLonger(ctx, max(opts.Longest(), opts.Patience), &wire, method, args); err != nil {
 		return nil, nil, err
 	}
 	results, err := wire.results(s.header)

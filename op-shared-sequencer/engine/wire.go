@@ -73,14 +73,16 @@ type (
 	}
 
 	wireFill struct {
-		MaxGas   hexutil.Uint64 `json:"maxGas"`
-		MaxBytes hexutil.Uint64 `json:"maxBytes,omitempty"`
-		MaxMs    hexutil.Uint64 `json:"maxMs"`
-		Skip     []common.Hash  `json:"skip"`
-		Interop  bool           `json:"interop"`
-		Reject   []common.Hash  `json:"reject"`
-		Order    Order          `json:"order"`
-		Target   *wireTarget    `json:"target,omitempty"`
+		MaxGas     hexutil.Uint64 `json:"maxGas"`
+		MaxBytes   hexutil.Uint64 `json:"maxBytes,omitempty"`
+		MaxMs      hexutil.Uint64 `json:"maxMs"`
+		MinRunMs   hexutil.Uint64 `json:"minRunMs,omitempty"`
+		PatienceMs hexutil.Uint64 `json:"patienceMs,omitempty"`
+		Skip       []common.Hash  `json:"skip"`
+		Interop    bool           `json:"interop"`
+		Reject     []common.Hash  `json:"reject"`
+		Order      Order          `json:"order"`
+		Target     *wireTarget    `json:"target,omitempty"`
 	}
 
 	wireTarget struct {

@@ -27,7 +27,8 @@ type rig struct {
 	loads                  []txCosts
 	slowness               int // of the last operator, in percent; 0: as the others
 	hiccup, lookup, chores time.Duration
-	stall                  time.Duration
+	stall, outage, admits  time.Duration
+	stuck                  bool
 	collects, noTargets    bool
 	silent                 bool // nobody streams, and voters give no slack, as with v0.1.4
 	old                    int  // so many operators have the timeouts of v0.1.5
@@ -100,7 +101,7 @@ func (r rig) wire(w *world, l1 *l1Chain, s *seat) {
 		c.rollup.Genesis.SystemConfig.GasLimit = 1e9
 		c.engine.Share(backlogTxs)
 	}
-	busy := &waitingEngine{Engine: w.a().engine, slowness: 100, hiccup: r.hiccup, lookup: r.lookup, chores: r.chores, stall: r.stall, collects: r.collects, noTargets: r.noTargets, costs: func(slot uint64) *txCosts {
+	busy := &waitingEngine{Engine: w.a().engine, slowness: 100, hiccup: r.hiccup, lookup: r.lookup, chores: r.chores, stall: r.stall, outage: r.outage, admits: r.admits, stuck: r.stuck, collects: r.collects, noTargets: r.noTargets, costs: func(slot uint64) *txCosts {
 		if phase := r.phase(w, slot); phase >= 0 {
 			return &r.loads[phase]
 		}
@@ -202,6 +203,38 @@ func TestLookupCausesNoSwings(t *testing.T) {
 	steady := r.run(t).phases[0][changeSlots:]
 	require.Less(t, slices.Max(steady), slices.Min(steady)*3/2)
 	require.Greater(t, meanOf(steady), r.ideal(unpatchedLoad)*3/4)
+}
+
+// A late slot begins while its client still sorts a full mempool, for much longer than a late fill lasts.
+func TestLateSlotsCarryTransactions(t *testing.T) {
+	t.Parallel()
+	for _, operators := range []int{1, 4} {
+		for _, subblocks := range testflags.Cases([]int{1, 5}) {
+			r := rig{operators: operators, subblocks: subblocks, blockTime: 1, loads: []txCosts{realLoad}, lookup: 300 * time.Millisecond, outage: 1800 * time.Millisecond}
+			got := r.run(t)
+			require.Zero(t, got.lost+got.apart)
+			require.Greater(t, got.latest, 1500*time.Millisecond)
+			require.Less(t, got.late, 750*time.Millisecond, "it has caught up")
+			inMinFill := int(DefaultConfig().MinFill.Microseconds()) / realLoad.fill
+			require.GreaterOrEqual(t, slices.Min(got.phases[0][4:]), inMinFill*9/10)
+		}
+	}
+}
+
+// Admitting transactions takes so much of the client that even empty blocks would fall behind.
+func TestOverloadedChainCarriesTransactions(t *testing.T) {
+	t.Parallel()
+	r := rig{operators: 1, subblocks: 1, blockTime: 1, loads: []txCosts{realLoad}, lookup: 400 * time.Millisecond, admits: 800 * time.Millisecond}
+	sizes := r.run(t).phases[0]
+	require.Greater(t, len(sizes), phaseSlots/2)
+	require.Positive(t, slices.Min(sizes[burstSlots:]))
+}
+
+// The mempool is never read in time. The leader gives up before its round ends.
+func TestPatienceWithAMempoolLosesNoRound(t *testing.T) {
+	t.Parallel()
+	got := rig{operators: 4, subblocks: 1, blockTime: 1, loads: []txCosts{realLoad}, stuck: true, admits: 400 * time.Millisecond}.run(t)
+	require.Zero(t, got.lost)
 }
 
 // A client's other work takes the same time in each slot, but now from the fill and now from the seal.

@@ -73,3 +73,71 @@ func TestBlocksAreOnTimeUnderTooManyBundles(t *testing.T) {
 		})
 	}
 }
+
+// floodedEngine has a full mempool, and answers slowly.
+type floodedEngine struct {
+	engine.Engine
+	open, market, include time.Duration
+}
+
+type floodedSession struct {
+	engine.Session
+	e floodedEngine
+}
+
+func (e floodedEngine) Open(ctx context.Context, parent eth.BlockID, attrs *eth.PayloadAttributes) (engine.Session, error) {
+	time.Sleep(e.open)
+	s, err := e.Engine.Open(ctx, parent, attrs)
+	return floodedSession{s, e}, err
+}
+
+func (s floodedSession) Market(ctx context.Context, o engine.FillOptions) (*engine.Market, error) {
+	time.Sleep(s.e.market)
+	return engine.ReadMarket(ctx, s.Session, o)
+}
+
+func (s floodedSession) Include(ctx context.Context, tx []byte) (engine.TxResult, error) {
+	time.Sleep(s.e.include)
+	return s.Session.Include(ctx, tx)
+}
+
+func TestLateSlotsRunBundles(t *testing.T) {
+	t.Parallel()
+	const ms = time.Millisecond
+	for name, tc := range map[string]struct {
+		floodedEngine
+		items, perBlock int
+	}{
+		"every call is slow":          {floodedEngine{include: 100 * ms}, 3, 1},
+		"the mempool is slow to read": {floodedEngine{market: 200 * ms, include: 10 * ms}, 1, 7},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			bubble.Test(t, func(t *testing.T) {
+				w := newWorld(t, dir)
+				w.unchecked = true
+				w.engineOf = func(c *testChain) engine.Engine {
+					e := tc.floodedEngine
+					e.Engine, e.open = c.engine, 1200*ms
+					return e
+				}
+				w.start()
+				defer w.finish()
+				w.run(10 * time.Second)
+				for user := range 8 {
+					var items []sequence.BundleItem
+					for nonce := range uint64(tc.items) {
+						items = append(items, item(w.a(), enginefake.Tx(accounts[user], chainA, nonce)))
+					}
+					w.bundle(w.now()+60, items...)
+				}
+				w.run(5 * time.Second)
+				most := 0
+				for _, r := range w.sealed(0) {
+					most = max(most, r.Blocks[0].Transactions-1)
+				}
+				require.GreaterOrEqual(t, most, tc.items*tc.perBlock)
+			})
+		})
+	}
+}

@@ -1,6 +1,7 @@
 package sequencer
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand"
@@ -60,6 +61,12 @@ type waitingEngine struct {
 	hiccup time.Duration
 	// stall is how much longer every seventh block takes to seal, and again to store, as when the client collects garbage.
 	stall time.Duration
+	// outage is how much longer one block takes to store, early in the load.
+	outage time.Duration
+	// admits is how much longer every block takes to open, as behind a flood of requests.
+	admits time.Duration
+	// stuck: its mempool never reaches a block's parent.
+	stuck bool
 	// collects: it works at less than half its speed in three of eight seconds, as op-geth does while it marks a large heap on one core.
 	collects bool
 	// lookup is how long a fill takes before its first transaction, as for a large mempool at an unpatched client.
@@ -84,7 +91,7 @@ func (e *waitingEngine) Open(ctx context.Context, parent eth.BlockID, attrs *eth
 	if err != nil || costs == nil {
 		return s, err
 	}
-	return &waitingSession{Session: s, e: e, txCosts: *costs, chores: e.drawChores(parent.Number)}, pause(bg, 3*time.Millisecond)
+	return &waitingSession{Session: s, e: e, txCosts: *costs, chores: e.drawChores(parent.Number)}, pause(bg, 3*time.Millisecond+e.admits)
 }
 
 func (e *waitingEngine) Insert(ctx context.Context, hash common.Hash) error {
@@ -113,6 +120,9 @@ func (e *waitingEngine) drawChores(block uint64) (c chores) {
 	if block%7 == 0 {
 		c.seal += e.stall
 		c.insert += e.stall
+	}
+	if block == idleSlots+3 {
+		c.insert += e.outage
 	}
 	return c
 }
@@ -145,10 +155,17 @@ func (s *waitingSession) Fill(ctx context.Context, o engine.FillOptions) (all []
 	if s.e.noTargets {
 		o.Target = engine.FillTarget{}
 	}
+	if s.e.stuck {
+		return nil, nil, cmp.Or(pause(ctx, max(o.Longest(), o.Patience)), engine.ErrPoolBehind)
+	}
 	began, told := time.Now(), time.Now()
 	if err := pause(ctx, s.e.lookup+s.chores.fill); err != nil {
 		return nil, nil, err
 	}
+	if time.Since(began) > max(o.Longest(), o.Patience) {
+		return nil, nil, nil
+	}
+	least := min(time.Since(began)+o.MinRun, o.Patience)
 	var untold [][]byte
 	var gas uint64
 	for i := range int(o.MaxBytes) / len(backlogTx(s.e.Chain(), 0)) {
@@ -160,7 +177,7 @@ func (s *waitingSession) Fill(ctx context.Context, o engine.FillOptions) (all []
 		all, untold = append(all, results...), append(untold, tx)
 		gas += results[0].GasUsed
 		onTarget := o.Target.Gas > 0 && gas >= o.Target.Gas && time.Since(began) >= o.Target.MinTime
-		if onTarget || time.Since(began) > o.Longest() {
+		if due := onTarget || time.Since(began) > o.Longest(); due && time.Since(began) >= least {
 			break
 		}
 		if o.Progress != nil && time.Since(told) >= 20*time.Millisecond {

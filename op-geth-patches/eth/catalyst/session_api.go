@@ -265,6 +265,8 @@ func (api *SessionAPI) SessionFill(ctx context.Context, id SessionID, args Sessi
 		MaxGas:   uint64(args.MaxGas),
 		MaxBytes: uint64(args.MaxBytes),
 		MaxTime:  api.duration(args.MaxMs),
+		MinRun:   api.duration(args.MinRunMs),
+		Patience: api.duration(args.PatienceMs),
 		Interop:  args.Interop,
 		Skip:     miner.AnyOf(args.Skip),
 		Reject:   miner.AnyOf(args.Reject),

@@ -120,6 +120,9 @@ type SessionFillArgs struct {
 	MaxBytes hexutil.Uint64 `json:"maxBytes"`
 	// Target takes the place of MaxMs, which a caller still sets for engines that do not know it.
 	Target *SessionFillTarget `json:"target"`
+	// MinRunMs is how long the fill goes on after its first transaction in any case, but not beyond PatienceMs in all.
+	MinRunMs   hexutil.Uint64 `json:"minRunMs"`
+	PatienceMs hexutil.Uint64 `json:"patienceMs"`
 }
 
 // SessionFillTarget ends a fill once it has used some gas, but not before MinMs, and at MaxMs in any case.

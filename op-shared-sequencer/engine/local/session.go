@@ -219,7 +219,7 @@ func (s *Session) Fill(ctx context.Context, opts engine.FillOptions) ([]engine.T
 	}
 	results, savepoint, err := s.Miner.Fill(ctx, miner.FillOptions{
 		Order: order, MaxGas: opts.MaxGas, MaxBytes: opts.MaxBytes,
-		EnoughGas: opts.Target.Gas, MinTime: opts.Target.MinTime, MaxTime: opts.Longest(),
+		EnoughGas: opts.Target.Gas, MinTime: opts.Target.MinTime, MaxTime: opts.Longest(), MinRun: opts.MinRun, Patience: opts.Patience,
 		Interop: opts.Interop, Skip: miner.AnyOf(opts.Skip), Reject: miner.AnyOf(opts.Reject), Progress: opts.Progress,
 	})
 	if errors.Is(err, miner.ErrPoolBehind) {

@@ -27,6 +27,8 @@ type mirror struct {
 	marks  atomic.Uint64
 	reset  chan struct{} // full after a Reset
 
+	learning atomic.Bool // the client is being asked for nonces
+
 	mu       sync.RWMutex
 	head     *types.Header
 	byHash   map[common.Hash]*mirrored
@@ -142,20 +144,49 @@ func (m *mirror) remove(t *mirrored) {
 
 // Reset removes the transactions whose nonces a new head has used. After a reorg the client tells of those that return.
 func (m *mirror) Reset(_, head *types.Header) {
-	m.nonces.learnNonces(m.ofUnknownSenders(head))
+	m.learn(head)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.head = head
+	m.removeUsed()
+	m.dropHeld()
+	nudge(m.reset)
+}
+
+// learn asks for the nonces of unknown senders, and waits only briefly. Fills wait for the Reset, and under a flood every block finds
+// new senders and a client that takes seconds to answer. A fill passes over a used nonce by itself.
+func (m *mirror) learn(head *types.Header) {
+	txs := m.ofUnknownSenders(head)
+	if len(txs) == 0 || m.learning.Swap(true) {
+		return
+	}
+	learned := make(chan struct{})
+	go func() {
+		defer close(learned)
+		defer m.learning.Store(false)
+		m.nonces.learnNonces(txs)
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		if m.head == head { // the Reset has not waited
+			m.removeUsed()
+		}
+	}()
+	select {
+	case <-learned:
+	case <-time.After(newsWait):
+	}
+}
+
+// removeUsed needs the lock.
+func (m *mirror) removeUsed() {
 	for from, txs := range m.bySender {
-		next, _ := m.nonces.knownNonce(head, from)
+		next, _ := m.nonces.knownNonce(m.head, from)
 		for nonce, t := range txs {
 			if nonce < next {
 				m.remove(t)
 			}
 		}
 	}
-	m.dropHeld()
-	nudge(m.reset)
 }
 
 // ofUnknownSenders returns one transaction of each sender whose nonce is not known.

@@ -1,6 +1,7 @@
 package stock
 
 import (
+	"maps"
 	"math/big"
 	"testing"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"github.com/ethereum/go-ethereum/core/types"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/mark"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/bubble"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
 )
 
@@ -87,6 +89,33 @@ func TestMirrorOffers(t *testing.T) {
 		m.known[m.chain.Accounts[0].Addr] = next
 		require.Equal(t, want, m.offered(txpool.PendingFilter{}), "next nonce %d", next)
 	}
+}
+
+// floodedNonces are those of a client that answers only when it is told to.
+type floodedNonces struct {
+	fixedNonces
+	answers chan fixedNonces
+}
+
+func (f floodedNonces) learnNonces([]*types.Transaction) { maps.Copy(f.fixedNonces, <-f.answers) }
+
+func TestFillsDoNotWaitForAFloodedClientsNonces(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		m := newMirrorTest()
+		client := floodedNonces{m.known, make(chan fixedNonces)}
+		m.nonces = client
+		m.put(append(m.tx(0, 1), m.tx(1, 1)...), m.mark())
+		head, began := &types.Header{Number: common.Big1}, time.Now()
+		m.Reset(nil, head)
+		require.Equal(t, newsWait, time.Since(began))
+		require.Equal(t, head.Hash(), m.Head())
+		require.Equal(t, []uint64{0, 1}, m.offered(txpool.PendingFilter{}))
+
+		client.answers <- fixedNonces{m.chain.Accounts[0].Addr: 1}
+		time.Sleep(time.Millisecond)
+		pending, _ := m.Stats()
+		require.Equal(t, 1, pending, "the late answer removes what is used")
+	})
 }
 
 func TestMirrorRetriesRejected(t *testing.T) {

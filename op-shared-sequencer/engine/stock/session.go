@@ -92,6 +92,7 @@ func (s *session) Fill(ctx context.Context, opts engine.FillOptions) ([]engine.T
 	if longest := opts.Longest(); longest > 0 {
 		spent := time.Since(began)
 		opts.Target.MinTime -= spent
+		opts.Patience -= spent
 		opts.Target.MaxTime = max(longest-spent, longest/2)
 		end := time.Now().Add(opts.Target.MaxTime)
 		ctx = engine.Hurried(ctx, func() bool { return time.Now().After(end) })
