@@ -118,7 +118,7 @@ func (o *outcome) count(code int) (n int) {
 	return n
 }
 
-// turnedAway says that the allowance for large requests was used up.
+// turnedAway says that the room for large requests was full.
 func (o *outcome) turnedAway() bool {
 	return o.status == websocket.CloseTryAgainLater || o.status == http.StatusTooManyRequests && o.count(codeRate) == 1 && o.says("large requests")
 }

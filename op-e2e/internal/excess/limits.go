@@ -121,12 +121,11 @@ func (n *Node) Limits(ctx context.Context) error {
 		holds("a longer one is refused", way{w.url, w.by.times(calls + 1)}, cheap[w.url], all(codeBatchTooLong, 1))
 		w.by.size = 5<<20 + 1
 		o, err := w.by.send(ctx, w.url, cheap[w.url])
-		// The node may close the connection while the request is still being written.
-		if err == nil && o.status != http.StatusRequestEntityTooLarge && o.status != websocket.CloseMessageTooBig {
-			faults = append(faults, fmt.Errorf("a request of over 5 MiB at %s, %+v, got %v", w.url, w.by, o))
+		if err != nil || o.status != http.StatusRequestEntityTooLarge && o.status != websocket.CloseMessageTooBig {
+			faults = append(faults, fmt.Errorf("a request of over 5 MiB at %s, %+v, got %v, %v", w.url, w.by, o, err)) //nolint:errorlint // it may be nil
 		}
 	}
-	drawn := ways[n.dice.IntN(len(ways))] // one such request takes the allowance of ten seconds
+	drawn := ways[n.dice.IntN(len(ways))]
 	drawn.by.size = 5 << 20
 	holds("a request of 5 MiB is served", drawn, cheap[drawn.url], all(0, 1))
 
