@@ -26,7 +26,9 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/eth"
 	"github.com/ethereum/go-ethereum/internal/largeanswer"
+	"github.com/ethereum/go-ethereum/node"
 	"github.com/ethereum/go-ethereum/rpc"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -134,7 +136,7 @@ func TestLongReasonIsOnlyInTheData(t *testing.T) {
 }
 
 func TestLargeAnswersWaitForATurn(t *testing.T) {
-	n := startOpNode(t, opNodeOptions{})
+	n := startOpNode(t, opNodeOptions{register: func(stack *node.Node, backend *eth.Ethereum) { RegisterSessions(stack, backend, DefaultSessionConfig) }})
 	for range max(runtime.GOMAXPROCS(0)/2, 1) {
 		other, cancel := context.WithCancel(t.Context())
 		defer cancel()
