@@ -217,6 +217,9 @@ func TestLateSlotsCarryTransactions(t *testing.T) {
 			require.Less(t, got.late, 750*time.Millisecond, "it has caught up")
 			inMinFill := int(DefaultConfig().MinFill.Microseconds()) / realLoad.fill
 			require.GreaterOrEqual(t, slices.Min(got.phases[0][4:]), inMinFill*9/10)
+			if subblocks == 1 {
+				require.Greater(t, got.phases[0][8], slices.Max(got.phases[0])*2/3, "the second block after the late ones")
+			}
 		}
 	}
 }
