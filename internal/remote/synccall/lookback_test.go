@@ -98,5 +98,5 @@ func TestGatewayHasEveryReadOfTheClient(t *testing.T) {
 			}
 		}
 	}
-	require.ElementsMatch(t, strings.Fields("Sign SignTransaction SendTransaction Resend PendingTransactions NewPendingTransactionFilter SubscribeSyncStatus"), withheld)
+	require.ElementsMatch(t, strings.Fields("Sign SignTransaction SendTransaction Resend PendingTransactions NewPendingTransactionFilter SubscribeSyncStatus MaxLogsSize"), withheld)
 }
