@@ -9,11 +9,12 @@ import (
 	"sync"
 )
 
-// The range is below the ports that the kernel gives to outgoing connections, and to listeners on port 0.
+// The range is below the ports that the kernel gives to outgoing connections, and to listeners on port 0. It also ends below
+// op-geth's default of 30303, which init refuses for any other listener.
 const (
 	first     = 20_000
 	blockSize = 20
-	blocks    = 600
+	blocks    = 515
 )
 
 // pool hands out the ports of blocks that it has claimed. A claim is a UDP socket on the block's first port: no other
