@@ -1,7 +1,9 @@
 package bench
 
 import (
+	"errors"
 	"fmt"
+	"os"
 	"os/exec"
 	"slices"
 	"strconv"
@@ -34,5 +36,36 @@ func pin(cmd *exec.Cmd, core int) error {
 	}
 	cmd.Args = slices.Concat([]string{taskset, "--cpu-list", strconv.Itoa(core), cmd.Path}, cmd.Args[1:])
 	cmd.Path = taskset
+	return nil
+}
+
+// awayFrom runs f while this process leaves a core to others.
+func awayFrom(core int, f func() error) error {
+	var allowed unix.CPUSet
+	if err := unix.SchedGetaffinity(0, &allowed); err != nil {
+		return fmt.Errorf("reading this process's cores: %w", err)
+	}
+	others := allowed
+	others.Clear(core)
+	if err := confine(&others); err != nil {
+		return err
+	}
+	return errors.Join(f(), confine(&allowed))
+}
+
+// confine moves all threads of this process. It goes over them twice, as one that was not yet moved may have started another.
+func confine(cores *unix.CPUSet) error {
+	for range 2 {
+		threads, err := os.ReadDir("/proc/self/task")
+		if err != nil {
+			return fmt.Errorf("listing this process's threads: %w", err)
+		}
+		for _, thread := range threads {
+			id, _ := strconv.Atoi(thread.Name())
+			if err := unix.SchedSetaffinity(id, cores); err != nil && !errors.Is(err, unix.ESRCH) {
+				return fmt.Errorf("moving this process to other cores: %w", err)
+			}
+		}
+	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/ethereum/go-ethereum/ethclient"
 
@@ -60,7 +61,9 @@ type deployment struct {
 	// links carry a set of two operators' messages. nil: one operator is alone.
 	links *faultnet.Network
 	// cores has the core of each operator. nil: all share the machine.
-	cores    []int
+	cores []int
+	// exposed keeps init's mempools and relay budget, as the load tests the limits of a node that serves the public.
+	exposed  bool
 	children []*devnet.Child
 }
 
@@ -129,6 +132,9 @@ func (d *deployment) setUp(ctx context.Context) error {
 	if d.gateway {
 		m.Params.SyncChains = protocol.ChainList(m.Chains)
 	}
+	if d.exposed {
+		m.Params.Encrypted = true
+	}
 	n, err := network.Make(ctx, m)
 	if err != nil {
 		return err
@@ -162,9 +168,13 @@ func (d *deployment) startOperator(ctx context.Context, operator int) error {
 func (d *deployment) client(operator int, chain uint64) *network.Command {
 	const perAccount, inAll = 20_000, 40_000 // transactions
 	c, data, large := d.home.Clients[chain], "geth", d.cfg.Dir != ""
-	switch {
-	case d.engines == devnet.Reth:
+	if d.engines == devnet.Reth {
 		data = "reth"
+	}
+	switch {
+	case d.exposed:
+		c.Set("http.api", strings.TrimSuffix(c.Get("http.api"), ",debug")+",debug") // for the gateway's traces
+	case d.engines == devnet.Reth:
 		c.Set("txpool.max-account-slots", perAccount) // it refuses a sender's 17th, where op-geth takes it while there is room
 		for _, pool := range []string{"txpool.pending", "txpool.basefee", "txpool.queued"} {
 			if large {
@@ -246,9 +256,12 @@ func (d *deployment) startOurNode(ctx context.Context) error {
 // ourNode is init's command with our changes.
 func (d *deployment) ourNode() *network.Command {
 	const relay = "shared-sequencer.relay."
-	if d.gateway {
+	switch {
+	case d.exposed:
+		d.expose()
+	case d.gateway:
 		d.home.Node.Set(relay+"budget", 0) // or the load would have to follow the tips that it quotes
-	} else if d.cfg.Dir == "" {
+	case d.cfg.Dir == "":
 		d.home.Node.Set(relay+"policy", "all").Set(relay+"slot-gas", relayGas).Set(relay+"sender-gas", relayGas)
 	}
 	return d.home.Node

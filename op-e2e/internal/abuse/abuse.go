@@ -1,19 +1,21 @@
 // Package abuse measures what honest senders wait for while strangers send work that costs them nothing.
-// It sends each kind alone to a devnet, and then all at once to real processes, whose growth it measures too.
+// It sends each kind alone to a devnet, and then all at once to real processes, whose growth it measures too. The last row
+// has no strangers, but too many users (package overload).
 package abuse
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"math/big"
+	"net/netip"
 	"runtime"
 	"slices"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
-	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/ethclient"
 	"github.com/ethereum/go-ethereum/params"
 	"golang.org/x/sync/errgroup"
@@ -22,13 +24,16 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/dev/relayer"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/gateway"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/limits"
+	benchmarks "github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/bench"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/caller"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chaos/cluster"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/history"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/overload"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/recorder"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/target"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/workload"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/report"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
@@ -42,20 +47,23 @@ const (
 	startTime = 10 * time.Minute
 	// round is the time in which each stranger acts once. A longer abuse has more rounds, so that what is kept of it adds up.
 	round = 30 * time.Second
+	// These are the usual lengths of the rows. Together with the starts, they take about six minutes.
+	aloneTime, atOnceTime, overloadTime = 8 * time.Second, round, time.Minute
 	// baseFee is of a live chain's order. At a new chain's 1 gwei, the honest users alone spend the default subsidy in a minute.
 	baseFee = params.GWei / 100
 
 	pause   = 750 * time.Millisecond // with it, a payer sends about one bundle a slot
-	poll    = 20 * time.Millisecond
 	agePoll = 137 * time.Millisecond // no multiple of a subblock's length
 )
 
 // Config says what is measured.
 type Config struct {
 	Devnet devnet.Config
-	Each   time.Duration // how long an abuse lasts, and the run without one
-	Only   string        // a part of the names of the abuses to measure
-	// Programs get all abuses at once. Logs is the directory for their logs and heap profiles.
+	Each   time.Duration // how long each row lasts; 0: its usual time
+	Only   []string      // parts of the names of the rows to measure; empty: all
+	// Capacity is the transactions a second that one core sustains. 0: the row of honest overload finds it.
+	Capacity float64
+	// Programs get all abuses at once, and the honest overload. Logs is the directory for their logs and heap profiles.
 	Programs cluster.Programs
 	Logs     string
 	Out      io.Writer
@@ -72,27 +80,31 @@ type bench struct {
 	seen                           *recorder.Recorder
 	first                          devnet.Remote // the first operator
 	operators                      []*rpc.Client
-	plain, encrypting              []devnet.Account
-	returning                      []devnet.Account  // wallets that have paid before
-	front                          *ethclient.Client // the wallets' gateway
+	unfunded                       []devnet.Account // until prepare has ended
+	plain, encrypting              []user
+	returning, optedOut            []user // wallets that have paid before
 	burner, spinner, catcher, sink common.Address
 }
 
 // row is the abuses that are sent at the same time.
 type row struct {
 	name   string
+	lasts  time.Duration
 	crowds []crowd
+
+	newcomers, newWallets []user
 }
 
 // crowd is the strangers of one abuse. Abuses at the same time need their own, or they would replace each other's transactions.
 type crowd struct {
 	abuse
 	accounts []devnet.Account
+	number   int // decides its addresses
 }
 
-// Run measures the chosen abuses. Each network has a row without abuse first.
+// Run measures the chosen rows. Each network of strangers has a row without abuse first.
 func Run(ctx context.Context, cfg Config) (*Report, error) {
-	alone, atOnce, err := choose(cfg.Only)
+	chosen, err := choose(cfg.Only)
 	if err != nil {
 		return nil, err
 	}
@@ -100,18 +112,32 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 		cfg.Devnet.Followers = 1
 	}
 	rep := &Report{
-		Operators: max(1, cfg.Devnet.Operators), Followers: cfg.Devnet.Followers, Engines: string(cfg.Devnet.Engines), BlockTime: cfg.Devnet.L2BlockTime,
-		Strangers: strangers, Seconds: int(cfg.Each.Seconds()), CPUs: runtime.NumCPU(),
+		Operators: max(1, cfg.Devnet.Operators), Followers: cfg.Devnet.Followers, Engines: string(cfg.Programs.Engines), BlockTime: cfg.Devnet.L2BlockTime,
+		Strangers: strangers, CPUs: runtime.NumCPU(),
 	}
-	if len(alone) == 0 {
-		rep.Engines = string(cfg.Programs.Engines)
-	} else if err := (&bench{Config: cfg, report: rep}).onDevnet(ctx, alone); err != nil {
-		return nil, err
+	if len(chosen.alone) > 0 {
+		rep.Engines = string(cfg.Devnet.Engines)
+		err = (&bench{Config: cfg, report: rep}).onDevnet(ctx, chosen.alone)
 	}
-	if !atOnce {
-		return rep, nil
+	if chosen.atOnce {
+		err = errors.Join(err, (&bench{Config: cfg, report: rep}).onProcesses(ctx))
 	}
-	return rep, (&bench{Config: cfg, report: rep}).onProcesses(ctx)
+	if chosen.overload {
+		err = errors.Join(err, cfg.overload(ctx, rep))
+	}
+	if err != nil { // the other rows have taken minutes, and still say something
+		rep.Broken = err.Error()
+	}
+	return rep, ctx.Err()
+}
+
+func (c Config) overload(ctx context.Context, rep *Report) error {
+	fmt.Fprintln(c.Out, "measuring:", honestOverload)
+	node := target.Config{Devnet: c.Devnet, Node: c.Programs.Node, Engine: c.Programs.Engine, Engines: c.Programs.Engines, Traders: overload.Traders}
+	return benchmarks.OnOneCore(ctx, node, func(n *target.Node) error {
+		rep.Overload = overload.Run(ctx, n, overload.Config{Capacity: c.Capacity, Lasts: cmp.Or(c.Each, overloadTime), Out: c.Out})
+		return nil
+	})
 }
 
 // onDevnet measures one abuse after the other.
@@ -122,15 +148,17 @@ func (b *bench) onDevnet(ctx context.Context, chosen []abuse) error {
 	dc.BaseFee = baseFee
 	dc.Sequencer = func(s *config.SharedSequencer) {
 		s.RelayBudget = config.DefaultSharedSequencer().RelayBudget
+		s.RPCProxies = []netip.Prefix{caller.Proxy}
 		if tuned := b.Devnet.Sequencer; tuned != nil {
 			tuned(s)
 		}
 	}
 	// A devnet's directory may have its genesis already, so transactions fund these.
-	accounts := newAccounts(strangers)
-	rows := []row{{name: quiet}}
-	for _, a := range chosen {
-		rows = append(rows, row{a.name, []crowd{{a, accounts}}})
+	accounts, lasts := newAccounts(strangers), cmp.Or(b.Each, aloneTime)
+	b.unfunded = slices.Clone(accounts)
+	rows := []row{{name: quiet, lasts: lasts}}
+	for i, a := range chosen {
+		rows = append(rows, row{name: a.name, lasts: lasts, crowds: []crowd{{a, accounts, i}}})
 	}
 	fmt.Fprintln(b.Out, "starting", dc.Operators, "operators")
 	return devnet.Run(ctx, dc, func(ctx context.Context, d *devnet.Devnet) error {
@@ -138,7 +166,7 @@ func (b *bench) onDevnet(ctx context.Context, chosen []abuse) error {
 		for _, f := range d.Followers() {
 			b.followers = append(b.followers, history.Node{Sequencer: f.SharedSequencerURL()})
 		}
-		return b.run(ctx, rows, func(ctx context.Context) error { return b.fund(ctx, accounts) })
+		return b.run(ctx, rows, func(context.Context) error { return nil })
 	})
 }
 
@@ -152,7 +180,7 @@ func (b *bench) run(ctx context.Context, rows []row, started func(context.Contex
 	}
 	b.seen = recorder.Start(ctx, recorder.Config{Nodes: b.nodes, Steady: true})
 	defer b.seen.Stop()
-	if err := devnet.Within(ctx, startTime, b.prepare); err != nil {
+	if err := devnet.Within(ctx, startTime, func(ctx context.Context) error { return b.prepare(ctx, rows) }); err != nil {
 		return err
 	}
 	began := time.Now()
@@ -160,13 +188,18 @@ func (b *bench) run(ctx context.Context, rows []row, started func(context.Contex
 	if err != nil {
 		return err
 	}
+	var all []history.Request
 	for _, r := range rows {
 		fmt.Fprintln(b.Out, "measuring:", r.name)
-		measured, err := b.measure(ctx, r)
+		measured, requests, err := b.measure(ctx, r)
 		if err != nil {
 			return fmt.Errorf("%s: %w", r.name, err)
 		}
 		b.report.Rows = append(b.report.Rows, measured)
+		all = append(all, requests...)
+	}
+	if err := b.seen.Judge(ctx, all); err != nil {
+		return err
 	}
 	has, err := b.relayersEther(ctx)
 	if err != nil {
@@ -181,8 +214,8 @@ func (b *bench) run(ctx context.Context, rows []row, started func(context.Contex
 // dial connects over HTTP, so there is nothing to close.
 func dial(url string) *ethclient.Client { return must.Get(ethclient.Dial(url)) }
 
-func gatewayOf(n history.Node, chain uint64) *ethclient.Client {
-	return dial(fmt.Sprint(n.Sequencer, gateway.Path, chain))
+func gatewayOf(n history.Node, chain uint64) string {
+	return fmt.Sprint(n.Sequencer, gateway.Path, chain)
 }
 
 // engine is the first operator's client of a chain.
@@ -229,137 +262,99 @@ func (b *bench) awaitOnTime(ctx context.Context) error {
 	return nil
 }
 
-func (b *bench) prepare(ctx context.Context) (err error) {
-	if err := b.deployContracts(ctx); err != nil {
-		return err
+// prepare makes the contracts and the users of all rows.
+func (b *bench) prepare(ctx context.Context, rows []row) error {
+	most := 0
+	for i, r := range rows {
+		rows[i].newcomers, rows[i].newWallets = b.newUsers(3*(1+int(r.lasts/(2*time.Second)))), b.newUsers(walletsOfAKind(r.lasts))
+		most = max(most, walletsOfAKind(r.lasts))
 	}
-	all, err := b.funded(ctx, 2*payers)
-	if err != nil {
-		return err
+	b.plain, b.encrypting, b.returning, b.optedOut = b.newUsers(payers), b.newUsers(payers), b.newUsers(most), b.newUsers(most)
+	if err := b.transact(ctx, slices.Concat(b.contracts(), b.funding())); err != nil {
+		return fmt.Errorf("making contracts and funding accounts: %w", err)
 	}
-	b.plain, b.encrypting = all[:payers], all[payers:]
 	return b.prepareWallets(ctx)
 }
 
-// wealth is what each account gets.
-var wealth = new(big.Int).Mul(big.NewInt(10), big.NewInt(params.Ether))
-
-func newAccounts(n int) []devnet.Account {
-	all := make([]devnet.Account, n)
-	for i := range all {
-		all[i] = devnet.MustFresh()
-	}
-	return all
-}
-
-// newStrangers adds the accounts of a crowd to a genesis. Transactions would take minutes to fund all crowds.
-func newStrangers(funds types.GenesisAlloc) []devnet.Account {
-	all := newAccounts(strangers)
-	for _, a := range all {
-		funds[a.Address] = types.Account{Balance: wealth}
-	}
-	return all
-}
-
-// funded returns new accounts with ether.
-func (b *bench) funded(ctx context.Context, n int) ([]devnet.Account, error) {
-	all := newAccounts(n)
-	return all, b.fund(ctx, all)
-}
-
-func (b *bench) fund(ctx context.Context, accounts []devnet.Account) error {
-	rich := devnet.NewAccount(must.Get(must.Get(genesis.DevKeys()).Funder()))
-	for some := range slices.Chunk(accounts, 32) {
-		bundle := devnet.NewBundle(b.first)
-		for _, a := range some {
-			bundle.Tx(rich, devnet.Transfer(b.chain, 0, a.Address, wealth))
-		}
-		if _, err := bundle.Execute(ctx); err != nil {
-			return fmt.Errorf("funding accounts: %w", err)
-		}
-	}
-	return nil
-}
-
 // flow has the strangers of a crowd take turns until the end, each at one operator.
-func (b *bench) flow(c crowd, end time.Time) generator.Flow {
-	every := min(b.Each, round) / strangers
-	return generator.Flow{Open: true, Every: every, Count: int(b.Each / every), Send: func(ctx context.Context, turn int) error {
-		at := turn % strangers % len(b.nodes)
+func (b *bench) flow(c crowd, lasts time.Duration) generator.Flow {
+	const every = round / strangers
+	expiry := uint64(time.Now().Add(lasts).Unix()) + lingers
+	return generator.Flow{Open: true, Every: every, Count: max(1, int(lasts/every)), Send: func(ctx context.Context, turn int) error {
+		at, from := turn%strangers%len(b.nodes), caller.Caller{Address: caller.Stranger(c.number*strangers + turn%strangers)}
 		return c.do(ctx, stranger{
-			bench: b, Account: c.accounts[turn%strangers], regular: c.accounts[at], turn: uint64(turn), expiry: uint64(end.Unix()) + lingers,
-			operator: b.operators[at], gateway: gatewayOf(b.nodes[at], b.chain), client: dial(b.nodes[at].Engines[b.chain]),
+			bench: b, Account: c.accounts[turn%strangers], caller: from, regular: c.accounts[at], turn: uint64(turn), expiry: expiry,
+			operator: rpc.NewClient(from.Dial(b.nodes[at].Sequencer), rpc.DefaultPoll),
+			gateway:  ethclient.NewClient(from.Dial(gatewayOf(b.nodes[at], b.chain))), client: dial(b.nodes[at].Engines[b.chain]),
 		})
 	}}
 }
 
+// senders are the payers and a row's newcomers. Of each kind, one in two has our SDK or viem, and the other has our Go client.
+func (b *bench) senders(r row) (all []workload.User) {
+	add := func(i int, by *user, u workload.User) {
+		u.Own, u.From = &by.Account, b.chain
+		u.Caller = &caller.Caller{Address: caller.User(by.number), Library: []caller.Library{caller.SDK, caller.Go}[i%2]}
+		all = append(all, u)
+	}
+	for i := range payers {
+		add(i, &b.plain[i], workload.User{Kind: history.Simulation, Then: []history.Kind{history.Transfers}, Pause: pause / 2})
+		add(i, &b.encrypting[i], workload.User{Kind: history.Encrypted, Pause: pause})
+	}
+	for i := range r.newcomers {
+		u := []workload.User{{Kind: history.Transfers}, {Kind: history.Remote, To: b.other}, {Kind: history.Transaction}}[i%3]
+		u.Pause, u.Count = r.lasts/2, 1
+		add(i, &r.newcomers[i], u)
+	}
+	return all
+}
+
 // measure lets honest senders and strangers work side by side. The payers' first run earns them their credit.
-func (b *bench) measure(ctx context.Context, r row) (Row, error) {
-	newcomers, err := b.funded(ctx, 3*(1+int(b.Each/(2*time.Second))))
-	if err != nil {
-		return Row{}, err
-	}
-	newWallets, err := b.funded(ctx, b.walletsOfAKind())
-	if err != nil {
-		return Row{}, err
-	}
+func (b *bench) measure(ctx context.Context, r row) (Row, []history.Request, error) {
 	before, err := b.footprints(ctx, "before")
 	if err != nil {
-		return Row{}, err
+		return Row{}, nil, err
 	}
-	if err := errors.Join(b.awaitFunds(ctx, newWallets), b.awaitOnTime(ctx), b.seen.Settle(ctx)); err != nil {
-		return Row{}, err
+	if err := devnet.Within(ctx, startTime, b.awaitOnTime); err != nil {
+		return Row{}, nil, err
 	}
-	cfg := workload.Config{Nodes: b.nodes, Steady: true, Poll: poll, Log: b.Devnet.Log}
-	for i := range payers {
-		cfg.Users = append(cfg.Users,
-			workload.User{Kind: history.Simulation, Then: []history.Kind{history.Transfers}, Own: &b.plain[i], From: b.chain, Pause: pause / 2},
-			workload.User{Kind: history.Encrypted, Own: &b.encrypting[i], From: b.chain, Pause: pause})
-	}
-	for i := range newcomers {
-		u := []workload.User{{Kind: history.Transfers}, {Kind: history.Remote, To: b.other}, {Kind: history.Transaction}}[i%3]
-		u.Own, u.From, u.Pause, u.Count = &newcomers[i], b.chain, b.Each/2, 1
-		cfg.Users = append(cfg.Users, u)
-	}
-	end := time.Now().Add(b.Each)
+	end := time.Now().Add(r.lasts)
 	var ages []time.Duration
-	flows := []generator.Flow{{Every: agePoll, Count: 1 + int(b.Each/agePoll), Send: func(context.Context, int) error {
+	flows := []generator.Flow{{Every: agePoll, Count: 1 + int(r.lasts/agePoll), Send: func(context.Context, int) error {
 		ages = append(ages, time.Since(time.Unix(int64(b.seen.Heads().Latest(0, b.chain).Time), 0)))
 		return nil
 	}}}
-	fresh := &walletUsers{bench: b, accounts: newWallets}
-	returning := &walletUsers{bench: b, accounts: b.returning[:len(newWallets)]}
-	optedOut := &walletUsers{bench: b, accounts: b.returning[len(newWallets):], optOut: true}
+	n := len(r.newWallets)
+	fresh, returning, optedOut := b.walletUsers(r.newWallets, false), b.walletUsers(b.returning[:n], false), b.walletUsers(b.optedOut[:n], true)
 	var setAside bool
-	flows = append(flows, fresh.flow(), returning.flow(), optedOut.flow(), b.watchSlowChains(&setAside))
+	flows = append(flows, fresh.flow(), returning.flow(), optedOut.flow(), b.watchSlowChains(r.lasts, &setAside))
 	for _, c := range r.crowds {
-		flows = append(flows, b.flow(c, end))
+		flows = append(flows, b.flow(c, r.lasts))
 	}
 	var beside errgroup.Group
 	beside.Go(func() error { return generator.Run(ctx, flows...) })
-	requests, err := workload.Run(ctx, cfg, b.Each)
+	requests, err := workload.Run(ctx, workload.Config{Nodes: b.nodes, Users: b.senders(r), Steady: true, Log: b.Devnet.Log}, r.lasts)
 	if err := errors.Join(err, beside.Wait()); err != nil {
-		return Row{}, err
+		return Row{}, nil, err
 	}
-	generator.Sleep(ctx, time.Until(end.Add((lingers+1)*time.Second)))
+	if len(r.crowds) > 0 {
+		generator.Sleep(ctx, time.Until(end.Add((lingers+1)*time.Second)))
+	}
 	after, err := b.footprints(ctx, "after")
-	if err != nil {
-		return Row{}, err
-	}
 	return Row{
-		Abuse: r.name, Plain: waits(requests, history.Transfers, b.plain), Encrypted: waits(requests, history.Encrypted, b.encrypting),
-		Simulated: waits(requests, history.Simulation, b.plain), Newcomer: waits(requests, history.Transfers, newcomers),
-		Remote: waits(requests, history.Remote, newcomers), Transaction: waits(requests, history.Transaction, newcomers),
+		Abuse: r.name, Seconds: r.lasts.Seconds(), Plain: waits(requests, history.Transfers, b.plain), Encrypted: waits(requests, history.Encrypted, b.encrypting),
+		Simulated: waits(requests, history.Simulation, b.plain), Newcomer: waits(requests, history.Transfers, r.newcomers),
+		Remote: waits(requests, history.Remote, r.newcomers), Transaction: waits(requests, history.Transaction, r.newcomers),
 		HeadAge:   Waits{Spread: report.SpreadOf(ages), Samples: len(ages)},
-		NewWallet: fresh.waits(), Returning: returning.waits(), OptedOut: optedOut.waits(), SetAside: setAside,
+		NewWallet: fresh.Waits(), Returning: returning.Waits(), OptedOut: optedOut.Waits(), SetAside: setAside,
 		Growth: growth(before, after),
-	}, b.seen.Judge(ctx, requests)
+	}, requests, err
 }
 
 // watchSlowChains notes whether an operator sets a chain aside. That lasts for longer than it takes to ask all.
-func (b *bench) watchSlowChains(setAside *bool) generator.Flow {
+func (b *bench) watchSlowChains(lasts time.Duration, setAside *bool) generator.Flow {
 	every := limits.FirstHold / time.Duration(len(b.operators)+1)
-	return generator.Flow{Every: every, Count: len(b.operators) + int(b.Each/every), Send: func(ctx context.Context, i int) error {
+	return generator.Flow{Every: every, Count: len(b.operators) + int(lasts/every), Send: func(ctx context.Context, i int) error {
 		status, err := must.Get(client.Dial(ctx, b.nodes[i%len(b.nodes)].Sequencer)).Status(ctx)
 		if err != nil {
 			return err
@@ -371,19 +366,30 @@ func (b *bench) watchSlowChains(setAside *bool) generator.Flow {
 	}}
 }
 
-// waits are from sending until the operator's confirmation, for some senders' requests of a kind. A refusal is a result.
-func waits(requests []history.Request, kind history.Kind, senders []devnet.Account) (w Waits) {
+// waits are from sending until the operator's confirmation, for some senders' requests of a kind.
+func waits(requests []history.Request, kind history.Kind, senders []user) (w Waits) {
 	var took []time.Duration
 	for _, r := range requests {
-		if r.Kind != kind || !slices.ContainsFunc(senders, func(a devnet.Account) bool { return a.Address == r.Sender }) {
+		if r.Kind != kind || !slices.ContainsFunc(senders, func(u user) bool { return u.Address == r.Sender }) {
 			continue
 		}
-		if told := r.Confirmation(); told != nil {
+		switch told := r.Confirmation(); {
+		case told != nil:
 			took = append(took, told.At.Sub(r.Sent))
-		} else {
+		case mayBeAccepted(r):
 			w.Lost++
+		default:
+			w.Refused++
 		}
 	}
 	w.Spread, w.Samples = report.SpreadOf(took), len(took)
 	return w
+}
+
+// mayBeAccepted goes by a bundle's hash. A transaction's send answers only with its receipt, so anything but a refusal counts.
+func mayBeAccepted(r history.Request) bool {
+	if r.Kind == history.Remote || r.Kind == history.Transaction {
+		return !r.Refused
+	}
+	return r.Bundle != common.Hash{}
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/freeport"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/caller"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chaos/cluster"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chaos/schedule"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/footprint"
@@ -46,10 +47,10 @@ func (b *bench) onProcesses(ctx context.Context) (err error) {
 		Operators: b.report.RealOperators, Followers: b.Devnet.Followers, Subblocks: b.Devnet.Subblocks,
 		BlockTimes: map[uint64]uint64{b.chain: b.Devnet.L2BlockTime, b.other: b.Devnet.L2BlockTime},
 	}
-	rows := []row{{name: quietProcesses}, {name: allAtOnce}}
+	rows := []row{{name: quietProcesses, lasts: cmp.Or(b.Each, aloneTime)}, {name: allAtOnce, lasts: cmp.Or(b.Each, atOnceTime)}}
 	funds := types.GenesisAlloc{}
-	for _, a := range slices.Concat(abuses, hoards) {
-		rows[1].crowds = append(rows[1].crowds, crowd{a, newStrangers(funds)})
+	for i, a := range slices.Concat(abuses, hoards) {
+		rows[1].crowds = append(rows[1].crowds, crowd{a, newStrangers(funds), i})
 	}
 	fmt.Fprintf(b.Out, "starting %d operators as real processes; their logs and heap profiles: %s\n", plan.Operators, b.Logs)
 	c, err := cluster.Start(ctx, cluster.Config{
@@ -71,6 +72,7 @@ func (b *bench) onProcesses(ctx context.Context) (err error) {
 // addNode notes a node's addresses and processes, and switches their profilers on.
 func (b *bench) addNode(n *cluster.Node) error {
 	n.Node.Unset(flags.RelayPolicy.Name) // the cluster's is not init's
+	n.Node.Set(flags.RPCProxies.Name, caller.Proxy)
 	var errs []error
 	profile := func(c *network.Command, enable string) footprint.Profiler {
 		port, err := freeport.Reserve()

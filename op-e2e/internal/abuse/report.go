@@ -6,7 +6,8 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/report"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/overload"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/wallet"
 )
 
 // Report has a row for each abuse. The first of each network is without one.
@@ -16,7 +17,6 @@ type Report struct {
 	Engines   string `json:"engines"`
 	BlockTime uint64 `json:"blockTime"` // in seconds
 	Strangers int    `json:"strangers"`
-	Seconds   int    `json:"seconds"` // of each row
 	CPUs      int    `json:"cpus"`
 	Rows      []Row  `json:"rows"`
 	// RealOperators is how many there are in the rows on real processes.
@@ -24,18 +24,23 @@ type Report struct {
 	// Loss is the relayer's over all rows, and Budget what the devnet's subsidy allows in that time, in ether.
 	Loss   float64 `json:"loss"`
 	Budget float64 `json:"budget"`
+	// Overload is the row of honest overload.
+	Overload *overload.Report `json:"overload,omitempty"`
+	// Broken is why some of the chosen rows are missing.
+	Broken string `json:"broken,omitempty"`
 }
 
 // Row has what honest senders waited for during one abuse.
 type Row struct {
-	Abuse       string `json:"abuse"`
-	Plain       Waits  `json:"plain"`     // bundles of paying senders
-	Encrypted   Waits  `json:"encrypted"` // the same in envelopes
-	Simulated   Waits  `json:"simulated"`
-	Newcomer    Waits  `json:"newcomer"`    // an account's first bundle
-	Remote      Waits  `json:"remote"`      // its first remote call
-	Transaction Waits  `json:"transaction"` // or plain transaction
-	HeadAge     Waits  `json:"headAge"`     // up to a block time is on time
+	Abuse       string  `json:"abuse"`
+	Seconds     float64 `json:"seconds"`
+	Plain       Waits   `json:"plain"`     // bundles of paying senders
+	Encrypted   Waits   `json:"encrypted"` // the same in envelopes
+	Simulated   Waits   `json:"simulated"`
+	Newcomer    Waits   `json:"newcomer"`    // an account's first bundle
+	Remote      Waits   `json:"remote"`      // its first remote call
+	Transaction Waits   `json:"transaction"` // or plain transaction
+	HeadAge     Waits   `json:"headAge"`     // up to a block time is on time
 
 	// Remote writes at one gateway, which in a set is a follower's.
 	NewWallet Waits `json:"newWallet"`
@@ -56,41 +61,20 @@ type Footprint struct {
 }
 
 // Waits are in milliseconds.
-type Waits struct {
-	report.Spread
-	Samples int `json:"samples"`
-	Lost    int `json:"lost"`           // refused, failed or expired
-	Told    int `json:"told,omitempty"` // refusals that have named a tip, which the user has then paid
+type Waits = wallet.Waits
+
+func beside(w, control Waits) string {
+	return fmt.Sprintf("%.0f (%.1f×)%s", w.P99, w.P99/control.P99, w.Mishaps())
 }
 
-func (w Waits) beside(control Waits) string {
-	text := fmt.Sprintf("%.0f (%.1f×)", w.P99, w.P99/control.P99)
-	if w.Lost > 0 {
-		text += fmt.Sprintf(", %d of %d lost", w.Lost, w.Lost+w.Samples)
-	}
-	return text
-}
-
-func (w Waits) inBlocks(seconds uint64) string {
-	block := float64(1000 * seconds)
-	text := fmt.Sprintf("%.1f / %.1f", w.P50/block, w.P99/block)
-	if w.Told > 0 {
-		text += fmt.Sprintf(", %d told a tip", w.Told)
-	}
-	if w.Lost > 0 {
-		text += fmt.Sprintf(", %d of %d lost", w.Lost, w.Lost+w.Samples)
-	}
-	return text
-}
-
-// Failed names the abuses during which an honest sender lost a bundle, got none through, or a chain was set aside. Times
-// depend on the machine, and are not judged.
+// Failed names the rows in which an honest sender lost what was accepted or got nothing through, or in which a chain was set aside.
+// A refusal fails too, unless the row is meant to exceed the capacity. Times depend on the machine, and are not judged.
 func (r *Report) Failed() string {
 	var why []string
 	for _, row := range r.Rows {
 		judge := func(what string, w Waits) {
-			if w.Lost > 0 || w.Samples == 0 {
-				why = append(why, fmt.Sprintf("%s: %d %s were executed, and %d were lost: expected all to be executed", row.Abuse, w.Samples, what, w.Lost))
+			if w.Lost > 0 || w.Samples == 0 || w.Refused > 0 && row.Abuse != allAtOnce {
+				why = append(why, fmt.Sprintf("%s: %d %s were executed, %d were refused, and %d were lost", row.Abuse, w.Samples, what, w.Refused, w.Lost))
 			}
 		}
 		judge("plain bundles", row.Plain)
@@ -108,37 +92,54 @@ func (r *Report) Failed() string {
 	if r.Loss > r.Budget {
 		why = append(why, fmt.Sprintf("the relayer has lost %g ether: expected at most its budget of %g", r.Loss, r.Budget))
 	}
+	if r.Overload != nil {
+		for _, failure := range r.Overload.Failures() {
+			why = append(why, honestOverload+": "+failure)
+		}
+	}
+	if r.Broken != "" {
+		why = append(why, r.Broken)
+	}
 	return strings.Join(why, "; ")
 }
 
 // Print writes the report for people.
-func (r *Report) Print(out io.Writer) error {
+func (r *Report) Print(out io.Writer) (err error) {
+	if len(r.Rows) > 0 {
+		err = r.printRows(out)
+	}
+	if r.Overload != nil {
+		fmt.Fprintln(out)
+		r.Overload.Print(out)
+	}
+	return err
+}
+
+func (r *Report) printRows(out io.Writer) error {
 	operators := fmt.Sprint(r.Operators, " operators")
 	if r.RealOperators > 0 {
 		operators += fmt.Sprintf(" (%d as real processes)", r.RealOperators)
 	}
-	fmt.Fprintf(out, "%s on %d cores, %d strangers of each kind for %d s. p99 in ms, and its ratio to that without abuse:\n", operators, r.CPUs, r.Strangers, r.Seconds)
+	fmt.Fprintf(out, "%s on %d cores, %d strangers of each kind. p99 in ms, and its ratio to that without abuse:\n", operators, r.CPUs, r.Strangers)
 	t := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(t, "abuse\tplain bundle\tencrypted bundle\tsimulation\tnewcomer\tits remote call\tits transaction\tage of the head")
+	fmt.Fprintln(t, "abuse\ts\tplain bundle\tencrypted bundle\tsimulation\tnewcomer\tits remote call\tits transaction\tage of the head")
 	var control Row
 	for _, row := range r.Rows {
 		if row.Abuse == quiet || row.Abuse == quietProcesses {
 			control = row
 		}
-		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", row.Abuse, row.Plain.beside(control.Plain), row.Encrypted.beside(control.Encrypted),
-			row.Simulated.beside(control.Simulated), row.Newcomer.beside(control.Newcomer), row.Remote.beside(control.Remote),
-			row.Transaction.beside(control.Transaction), row.HeadAge.beside(control.HeadAge))
+		fmt.Fprintf(t, "%s\t%.0f\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", row.Abuse, row.Seconds, beside(row.Plain, control.Plain), beside(row.Encrypted, control.Encrypted),
+			beside(row.Simulated, control.Simulated), beside(row.Newcomer, control.Newcomer), beside(row.Remote, control.Remote),
+			beside(row.Transaction, control.Transaction), beside(row.HeadAge, control.HeadAge))
 	}
 	fmt.Fprintf(t, "\nWallets' remote writes until their receipts (engines: %s, followers: %d). Median / p99, in blocks of %d s:\n", r.Engines, r.Followers, r.BlockTime)
 	fmt.Fprintln(t, "abuse\tnew user\treturning user\treturning, opted out\tchain set aside")
 	for _, row := range r.Rows {
 		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%t\n", row.Abuse,
-			row.NewWallet.inBlocks(r.BlockTime), row.Returning.inBlocks(r.BlockTime), row.OptedOut.inBlocks(r.BlockTime), row.SetAside)
+			row.NewWallet.InBlocks(r.BlockTime), row.Returning.InBlocks(r.BlockTime), row.OptedOut.InBlocks(r.BlockTime), row.SetAside)
 	}
 	fmt.Fprintf(t, "The relayer has lost %.4f ether, of a budget of %.4f.\n", r.Loss, r.Budget)
-	if n := len(r.Rows); n > 0 {
-		printGrowth(t, r.Rows[n-1], control)
-	}
+	printGrowth(t, r.Rows[len(r.Rows)-1], control)
 	return t.Flush()
 }
 
@@ -146,7 +147,7 @@ func printGrowth(t io.Writer, row, control Row) {
 	if len(row.Growth) == 0 {
 		return
 	}
-	fmt.Fprintf(t, "\nGrowth in MB during %q, and (without abuse):\nprocess\tlive heap\tresident\tdisk\n", row.Abuse)
+	fmt.Fprintf(t, "\nGrowth in MB during %q, and (in %.0f s without abuse):\nprocess\tlive heap\tresident\tdisk\n", row.Abuse, control.Seconds)
 	both := func(with, without int) string {
 		return fmt.Sprintf("%+.1f (%+.1f)", float64(with)/1e6, float64(without)/1e6)
 	}

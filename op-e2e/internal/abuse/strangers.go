@@ -6,19 +6,18 @@ import (
 	"fmt"
 	"math/big"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core/vm"
 	"github.com/ethereum/go-ethereum/core/vm/program"
-	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/ethclient"
 	"github.com/ethereum/go-ethereum/params"
 
-	"github.com/ethereum-optimism/optimism/op-core/predeploys"
-
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/caller"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
@@ -77,30 +76,48 @@ const (
 	quiet          = "none"
 	quietProcesses = "none, on real processes"
 	allAtOnce      = "all at once"
+	honestOverload = "honest overload"
+	eachAlone      = "each alone" // stands for the rows of one abuse
 )
 
-// choose returns the abuses whose names contain a text, and whether the row with all of them does.
-func choose(text string) (alone []abuse, atOnce bool, _ error) {
+// choice is the rows to measure.
+type choice struct {
+	alone            []abuse
+	atOnce, overload bool
+}
+
+// choose returns the rows whose names contain one of some texts, or all if there are none.
+func choose(texts []string) (c choice, _ error) {
+	wanted := func(name string) bool {
+		return len(texts) == 0 || slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(name, text) })
+	}
 	var names []string
 	for _, a := range abuses {
 		names = append(names, a.name)
-		if strings.Contains(a.name, text) {
-			alone = append(alone, a)
+		if wanted(a.name) || wanted(eachAlone) {
+			c.alone = append(c.alone, a)
 		}
 	}
-	atOnce = NeedsPrograms(text)
-	if len(alone) == 0 && !atOnce {
-		return nil, false, fmt.Errorf("no abuse has %q in its name: expected a part of one of %q", text, append(names, allAtOnce))
+	c.atOnce, c.overload = wanted(allAtOnce), wanted(honestOverload)
+	names = append(names, eachAlone, allAtOnce, honestOverload)
+	for _, text := range texts {
+		if !slices.ContainsFunc(names, func(name string) bool { return strings.Contains(name, text) }) {
+			return choice{}, fmt.Errorf("no row has %q in its name: expected a part of one of %q", text, names)
+		}
 	}
-	return alone, atOnce, nil
+	return c, nil
 }
 
-// NeedsPrograms says whether a Config.Only chooses the row that runs Config.Programs.
-func NeedsPrograms(only string) bool { return strings.Contains(allAtOnce, only) }
+// NeedsPrograms says whether a Config.Only chooses a row that runs Config.Programs. It fails for a text that chooses nothing.
+func NeedsPrograms(only []string) (bool, error) {
+	c, err := choose(only)
+	return c.atOnce || c.overload, err
+}
 
 type stranger struct {
 	*bench
 	devnet.Account
+	caller  caller.Caller  // it repeats no request
 	regular devnet.Account // sends for all of the crowd who use this operator
 	turn    uint64         // counts those of the whole crowd
 	expiry  uint64
@@ -146,16 +163,15 @@ func badCalls(ctx context.Context, s stranger) error {
 		return err
 	}
 	req.Header.Set("Content-Type", "application/json")
-	res, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return err
+	if res, err := s.caller.RoundTrip(req); err == nil {
+		_ = res.Body.Close()
 	}
-	return res.Body.Close()
+	return nil
 }
 
 // remoteJunk draws from the stranger's address: an abort that is dropped, one that pays, heavy remote work, or a bid that is replaced.
 func remoteJunk(ctx context.Context, s stranger) (err error) {
-	gateway := gatewayOf(s.nodes[0], s.chain)
+	gateway := ethclient.NewClient(s.caller.Dial(gatewayOf(s.nodes[0], s.chain)))
 	tx := devnet.There(s.chain, devnet.Tx{Chain: s.other, To: s.burner}) // it burns as much gas as its input says, or all
 	switch s.Address[0] % 4 {
 	case 0:
@@ -163,7 +179,9 @@ func remoteJunk(ctx context.Context, s stranger) (err error) {
 	case 1:
 		tx = devnet.There(s.chain, devnet.Tx{Chain: s.other, To: s.burner, Data: common.BigToHash(big.NewInt(10_000 * int64(s.Address[1]))).Bytes()})
 	}
-	if tx.Nonce, err = gateway.PendingNonceAt(ctx, s.Address); err != nil {
+	if tx.Nonce, err = gateway.PendingNonceAt(ctx, s.Address); caller.Refused(err) {
+		return nil
+	} else if err != nil {
 		return err
 	}
 	txs := []devnet.Tx{tx}
@@ -201,15 +219,12 @@ func (s stranger) asWallet(ctx context.Context, tx devnet.Tx) error {
 	return nil
 }
 
-// deployContracts makes those that junk calls.
-func (b *bench) deployContracts(ctx context.Context) (err error) {
+// contracts returns the transactions that make those which junk calls.
+func (b *bench) contracts() (txs []devnet.Tx) {
 	deploy := func(chain uint64, code *program.Program) common.Address {
-		creation, factory := program.New().ReturnViaCodeCopy(code.Bytes()).Bytes(), predeploys.DeterministicDeploymentProxyAddr
-		if err == nil {
-			tx := devnet.Tx{Chain: chain, To: factory, Data: append(make([]byte, common.HashLength), creation...), Gas: 200_000}
-			_, err = devnet.NewBundle(b.first).Tx(devnet.MustUser(1), tx).Execute(ctx)
-		}
-		return crypto.CreateAddress2(factory, common.Hash{}, crypto.Keccak256(creation))
+		tx, address := creation(chain, program.New().ReturnViaCodeCopy(code.Bytes()).Bytes(), 200_000)
+		txs = append(txs, tx)
+		return address
 	}
 	// The burner gives BLAKE2 a bad input, which takes all the gas of that call.
 	b.burner = deploy(b.other, program.New().Op(vm.CALLDATASIZE).Push(5).Op(vm.JUMPI, vm.INVALID, vm.JUMPDEST).
@@ -219,5 +234,5 @@ func (b *bench) deployContracts(ctx context.Context) (err error) {
 	// The catcher passes its input to the router, and ignores a failure.
 	b.catcher = deploy(b.chain, program.New().Op(vm.CALLDATASIZE, vm.PUSH0, vm.PUSH0, vm.CALLDATACOPY).
 		Op(vm.PUSH0, vm.PUSH0, vm.CALLDATASIZE, vm.PUSH0, vm.PUSH0).Push(intent.RouterV2).Op(vm.GAS, vm.CALL))
-	return err
+	return txs
 }

@@ -41,6 +41,8 @@ type Request struct {
 	Sender common.Address
 	Sent   time.Time
 	Bundle common.Hash // zero unless an operator accepted it as a bundle
+	// Refused says that the operator had no room for a transaction, which the user therefore did not wait for.
+	Refused bool `json:",omitempty"`
 	// Txs are those that users signed. Together with Payments they are all the request's effects.
 	Txs      []Tx
 	Payments []Payment

@@ -21,6 +21,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/caller"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/history"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
@@ -37,10 +38,11 @@ const (
 // sender is a user at work.
 type sender struct {
 	User
-	w       *Workload
-	account devnet.Account
-	rng     *rand.Rand
-	node    int // the operator of the present request
+	w         *Workload
+	operators []operator // its connections
+	account   devnet.Account
+	rng       *rand.Rand
+	node      int // the operator of the present request
 	// undone says that the mempool has transactions of undone bundles. They never run, and the pending nonce counts them.
 	undone bool
 	begun  bool              // the present request is in the history
@@ -52,7 +54,7 @@ func (s *sender) begin(r *history.Request) {
 	s.w.begin(r)
 }
 
-func (s *sender) operator() operator { return s.w.operators[s.node] }
+func (s *sender) operator() operator { return s.operators[s.node] }
 
 // send makes one request at any operator, and follows it to its end.
 func (s *sender) send(ctx context.Context, i int) error {
@@ -169,6 +171,9 @@ func (s *sender) transact(ctx context.Context, r *history.Request, tx devnet.Tx)
 		}
 		err = call(receiptTime, "eth_sendRawTransactionSync", raw)
 	}
+	if caller.Refused(err) {
+		s.w.refused(r)
+	}
 	if late, ok := errors.AsType[rpc.Error](err); err != nil && !errors.Is(err, context.DeadlineExceeded) && (!ok || late.ErrorCode() != codeTimeout) {
 		return err
 	}
@@ -197,7 +202,7 @@ func (s *sender) submit(ctx context.Context, r *history.Request, payee devnet.Ac
 		return err
 	}
 	s.w.accepted(r, sent.BundleHash)
-	return s.w.follow(ctx, s.node, r, func(reason string) { s.undone = s.undone || strings.Contains(reason, core.ErrNonceTooHigh.Error()) })
+	return s.w.follow(ctx, s.operators, s.node, r, func(reason string) { s.undone = s.undone || strings.Contains(reason, core.ErrNonceTooHigh.Error()) })
 }
 
 func (s *sender) bundle(ctx context.Context, r *history.Request, payee devnet.Account) (*client.SendResult, error) {

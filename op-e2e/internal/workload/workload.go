@@ -15,18 +15,24 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/ethclient"
 	"github.com/ethereum/go-ethereum/log"
+	"github.com/ethereum/go-ethereum/rpc"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/gateway"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/caller"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/history"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 )
 
-const pollTime = 100 * time.Millisecond
+const (
+	pollTime = 100 * time.Millisecond
+	// mostPollTime is that of our Go client, which doubles its pause while it is refused.
+	mostPollTime = 5 * time.Second
+)
 
 // callTime bounds one call to an operator, which may be frozen.
 func (w *Workload) callTime() time.Duration {
@@ -55,6 +61,8 @@ type User struct {
 	// Pause is the mean time between two requests. It varies, so that requests arrive in all phases of a slot.
 	Pause time.Duration
 	Count int // of requests; 0: no limit
+	// Caller gives it an address and a library. nil: it is on the loopback, and repeats no request.
+	Caller *caller.Caller
 }
 
 // Config says who sends what, and where.
@@ -81,17 +89,26 @@ type Workload struct {
 	requests []*history.Request
 }
 
+// connect is over HTTP, so there is nothing to close.
+func connect(nodes []history.Node, dial func(url string) *rpc.Client) (all []operator) {
+	for _, n := range nodes {
+		o := operator{sequencer: client.NewClient(dial(n.Sequencer), client.DefaultPoll), engines: map[uint64]*ethclient.Client{}, gateways: map[uint64]*ethclient.Client{}}
+		for chain, url := range n.Engines {
+			o.engines[chain], o.gateways[chain] = ethclient.NewClient(dial(url)), ethclient.NewClient(dial(fmt.Sprint(n.Sequencer, gateway.Path, chain)))
+		}
+		all = append(all, o)
+	}
+	return all
+}
+
 func prepare(ctx context.Context, cfg Config) (w *Workload, senders []*sender, err error) {
 	w = &Workload{cfg: cfg, early: make(chan struct{})}
-	for _, n := range cfg.Nodes { // over HTTP, so there is nothing to close
-		o := operator{sequencer: must.Get(client.Dial(ctx, n.Sequencer)), engines: map[uint64]*ethclient.Client{}, gateways: map[uint64]*ethclient.Client{}}
-		for chain, url := range n.Engines {
-			o.engines[chain], o.gateways[chain] = must.Get(ethclient.Dial(url)), must.Get(ethclient.Dial(fmt.Sprint(n.Sequencer, gateway.Path, chain)))
-		}
-		w.operators = append(w.operators, o)
-	}
+	w.operators = connect(cfg.Nodes, func(url string) *rpc.Client { return must.Get(rpc.DialContext(ctx, url)) })
 	for i, u := range cfg.Users {
-		s := &sender{User: u, w: w, rng: rand.New(rand.NewPCG(cfg.Seed, uint64(i))), nonces: map[uint64]uint64{}}
+		s := &sender{User: u, w: w, operators: w.operators, rng: rand.New(rand.NewPCG(cfg.Seed, uint64(i))), nonces: map[uint64]uint64{}}
+		if u.Caller != nil {
+			s.operators = connect(cfg.Nodes, u.Caller.Dial)
+		}
 		if u.Own != nil {
 			s.account = *u.Own
 		} else if s.account, err = devnet.User(u.Account); err != nil {
@@ -170,7 +187,7 @@ func (w *Workload) Finish(ctx context.Context) {
 	for _, r := range w.requests {
 		open := len(r.Answers) == 0 || r.Answers[len(r.Answers)-1].State == client.Pending
 		if open && r.Bundle != (common.Hash{}) && time.Since(r.Sent) < w.patience() {
-			all.Go(func() { _ = w.follow(ctx, 0, r, func(string) {}) }) // the history shows one that does not end
+			all.Go(func() { _ = w.follow(ctx, w.operators, 0, r, func(string) {}) }) // the history shows one that does not end
 		}
 	}
 	all.Wait()
@@ -185,7 +202,7 @@ func (w *Workload) AskAll(ctx context.Context) {
 				if r.Bundle == (common.Hash{}) {
 					continue
 				}
-				if _, err := w.ask(ctx, node, r); errors.Is(err, context.DeadlineExceeded) {
+				if _, err := w.ask(ctx, w.operators, node, r); errors.Is(err, context.DeadlineExceeded) {
 					return
 				}
 			}
@@ -208,6 +225,12 @@ func (w *Workload) accepted(r *history.Request, bundle common.Hash) {
 	r.Bundle = bundle
 }
 
+func (w *Workload) refused(r *history.Request) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	r.Refused = true
+}
+
 func (w *Workload) told(r *history.Request, a history.Answer) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -219,10 +242,10 @@ func (w *Workload) told(r *history.Request, a history.Answer) {
 }
 
 // ask records what an operator says of a bundle.
-func (w *Workload) ask(ctx context.Context, node int, r *history.Request) (*client.BundleStatus, error) {
+func (w *Workload) ask(ctx context.Context, operators []operator, node int, r *history.Request) (*client.BundleStatus, error) {
 	ctx, cancel := context.WithTimeout(ctx, w.callTime())
 	defer cancel()
-	st, err := w.operators[node].sequencer.BundleStatus(ctx, r.Bundle)
+	st, err := operators[node].sequencer.BundleStatus(ctx, r.Bundle)
 	if err != nil {
 		return nil, fmt.Errorf("operator %d: %w", node, err)
 	}
@@ -240,9 +263,15 @@ func (w *Workload) ask(ctx context.Context, node int, r *history.Request) (*clie
 }
 
 // follow asks for a bundle until it is no longer pending. It turns to the next operator when one fails.
-func (w *Workload) follow(ctx context.Context, node int, r *history.Request, failed func(reason string)) error {
-	for generator.Sleep(ctx, cmp.Or(w.cfg.Poll, pollTime)) {
-		st, err := w.ask(ctx, node, r)
+func (w *Workload) follow(ctx context.Context, operators []operator, node int, r *history.Request, failed func(reason string)) error {
+	usual := cmp.Or(w.cfg.Poll, pollTime)
+	for pause := usual; generator.Sleep(ctx, pause); {
+		st, err := w.ask(ctx, operators, node, r)
+		if client.ErrorCode(err) == client.CodeRate {
+			pause = min(2*pause, mostPollTime)
+			continue
+		}
+		pause = usual
 		if err != nil {
 			node = (node + 1) % len(w.operators)
 			continue
