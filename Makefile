@@ -300,10 +300,18 @@ bench-agreement: upstream ## commit latency of four operators 25 ms apart: build
 bench-latency: contracts bin/devnet ## what users of four operators wait for, from sending to agreement: build/reports/userlatency.json
 	bin/devnet latency $(ARGS)
 
+ENGINE_FLAGS = $(if $(ENGINES),--engines $(ENGINES)) $(RETH_FLAG)
+ENGINE_PROGRAM = $(if $(filter stock,$(ENGINES)),stock-op-geth,op-geth)
+
 .PHONY: bench-abuse
-bench-abuse: contracts bin/devnet ## what new and returning users wait for beside the junk of 200 strangers: build/reports/abuse.json
-	@ops/scripts/programs.sh op-node op-geth op-batcher
-	bin/devnet abuse $(ARGS)
+bench-abuse: contracts bin/devnet ## users beside strangers' junk, and three times too many users: build/reports/abuse.json (ENGINES=stock RETH=<path> ONLY='at once,overload')
+	@ops/scripts/programs.sh op-node op-batcher $(ENGINE_PROGRAM)
+	bin/devnet abuse $(ENGINE_FLAGS) $(if $(ONLY),--only '$(ONLY)') $(ARGS)
+
+.PHONY: bench-mixes
+bench-mixes: contracts bin/devnet ## loads that seeds draw, two minutes each: build/reports/mixes.json (SEED=1 SEEDS=20 ENGINES=stock RETH=<path>)
+	@ops/scripts/programs.sh op-node op-batcher $(ENGINE_PROGRAM)
+	bin/devnet mixes $(ENGINE_FLAGS) $(if $(SEED),--seed $(SEED)) --seeds $(if $(filter-out file,$(origin SEEDS)),$(SEEDS),20) $(ARGS)
 
 .PHONY: bench-dev
 bench-dev: bin/sharedseq-dev ## the network for tests beside anvil: start, idle CPU, writes and reverts

@@ -21,7 +21,7 @@ func TestBadArguments(t *testing.T) {
 	require.NoError(t, os.WriteFile(file, nil, 0o644))
 	const someone = "0x00000000000000000000000000000000000000aa"
 	for args, want := range map[string]string{
-		"":                                      "expected up, fund, reorg, demo, drill, dev, judge, chaos, soak, latency, abuse, bench, compose, l1, genesis, batcher or bundle",
+		"":                                      "expected up, fund, reorg, demo, drill, dev, judge, chaos, soak, latency, abuse, mixes, bench, compose, l1, genesis, batcher or bundle",
 		"sideways":                              `"sideways" is not a command`,
 		"up now":                                `"now" is not a flag`,
 		"demo now":                              `"now" is not a flag`,
@@ -78,6 +78,10 @@ func TestBadArguments(t *testing.T) {
 		"operator":                              "--datadir: missing",
 		"operator now":                          `"now" is not a flag`,
 		"operator --datadir=" + dir:             "operator 0: open",
+		"abuse --only=weather":                  `--only: no row has "weather"`,
+		"abuse --capacity=-1":                   "--capacity: -1: expected",
+		"mixes --seeds=0":                       "--seeds: 0: expected 1 or more",
+		"mixes --programs=" + dir:               "op-node is not a program",
 		"bench --only=sideways":                 `--only: "sideways": expected some of`,
 		"bench --previous=v0.1.2":               "expected <name of the release>=<directory>",
 		"bench --merge=" + dir + "/none":        "--merge: open",
