@@ -44,7 +44,7 @@ func servingAllPaths(t *testing.T, rate float64) *Service {
 	return node
 }
 
-func postAs(t *testing.T, user, url string, body io.Reader) (status int, answer string) {
+func postAs(t *testing.T, user, url string, body io.Reader) (answer string) {
 	r, err := http.NewRequest(http.MethodPost, url, body)
 	require.NoError(t, err)
 	r.Header.Set("Content-Type", "application/json")
@@ -54,18 +54,18 @@ func postAs(t *testing.T, user, url string, body io.Reader) (status int, answer 
 	defer res.Body.Close()
 	text, err := io.ReadAll(res.Body)
 	require.NoError(t, err)
-	return res.StatusCode, string(text)
+	return string(text)
 }
 
 func TestEveryPathHasTheDoor(t *testing.T) {
 	s := servingAllPaths(t, 0.001)
 	for i, path := range publicPaths {
 		url, user := s.SharedSequencerURL()+path, fmt.Sprint("192.0.2.", i)
-		_, answer := postAs(t, user, url, io.MultiReader(strings.NewReader(strings.Repeat(" ", 5<<20+1))))
+		answer := postAs(t, user, url, io.MultiReader(strings.NewReader(strings.Repeat(" ", 5<<20+1))))
 		require.Contains(t, answer, "the request is too large", path)
 
-		status, answer := postAs(t, user, url, strings.NewReader(`[{"jsonrpc":"2.0","id":1,"method":"x_y"},{"jsonrpc":"2.0","id":2,"METHOD":"x_y"}]`))
-		require.Equal(t, http.StatusOK, status, "each user behind the proxy has a quota")
+		answer = postAs(t, user, url, strings.NewReader(`[{"jsonrpc":"2.0","id":1,"method":"x_y"},{"jsonrpc":"2.0","id":2,"METHOD":"x_y"}]`))
+		require.Contains(t, answer, `"id":1,"error":{"code":-32601`, "each user behind the proxy has a quota")
 		require.Contains(t, answer, `"id":2,"error":{"code":-32005,"message":"too many requests of `+user, path)
 	}
 }
@@ -82,7 +82,7 @@ func TestOperatorLearnsOfRefusals(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, fmt.Sprint(families), "op_shared_sequencer_gate_refused_total")
 
-	_, answer := postAs(t, "192.0.2.1", s.SharedSequencerURL()+"/eth/901", strings.NewReader(`{"jsonrpc":"2.0","id":1,"method":"eth_blockNumber"}`))
+	answer := postAs(t, "192.0.2.1", s.SharedSequencerURL()+"/eth/901", strings.NewReader(`{"jsonrpc":"2.0","id":1,"method":"eth_blockNumber"}`))
 	require.Contains(t, answer, `"result":"0x1"`, "those who have the seats need no processor, so there are soon more")
 }
 
