@@ -21,7 +21,10 @@ import (
 	"github.com/urfave/cli/v2"
 )
 
-// paceCollector allows a sixth of --cache for garbage. Of the default, the path scheme leaves more than that unused.
+// maxGarbage is what anybody can add to the process by asking for large answers, beside those answers themselves.
+const maxGarbage = 192 << 20
+
+// paceCollector allows a sixth of --cache for garbage, up to maxGarbage.
 func paceCollector(ctx *cli.Context) {
-	go miner.PaceCollector(uint64(max(ctx.Int(utils.CacheFlag.Name), 0)) << 20 / 6)
+	go miner.PaceCollector(min(uint64(max(ctx.Int(utils.CacheFlag.Name), 0))<<20/6, maxGarbage))
 }
