@@ -34,7 +34,7 @@ const (
 	askTime    = 10 * time.Second
 	returnTime = time.Minute
 
-	budgetMetric, refusedMetric = metrics.Namespace + "_gate_budget_cores", metrics.Namespace + "_gate_refused_total"
+	budgetMetric, refusedMetric = metrics.Namespace + "_gate_seats", metrics.Namespace + "_gate_refused_total"
 	leftOutMetric               = metrics.Namespace + "_chains_left_out_total"
 )
 
