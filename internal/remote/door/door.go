@@ -74,9 +74,14 @@ func (r *request) within(ctx context.Context) context.Context {
 	return context.WithValue(overload.With(ctx, r.Visit), requestKey{}, r)
 }
 
-// classOf is that of a scan, unless a send would wait and its sender pays. Finding the sender takes a tenth of a send's time.
+// longWait is from when a class counts as full.
+const longWait = time.Second
+
+// classOf is that of a scan, unless a send's sender pays and gains by saying so. Finding the sender costs about as much as a refusal
+// does. So it is not done while sends hardly wait, nor while those who pay take all the time anyway.
 func (d *Door) classOf(v *overload.Visit, scanned overload.Class, text []byte) overload.Class {
-	if scanned == overload.Send && v.Queues() && pays(d.cfg.Credit, text) {
+	gains := scanned == overload.Send && v.Waiting(overload.Send) >= longWait && v.Waiting(overload.Paid) < longWait
+	if gains && pays(d.cfg.Credit, text) {
 		return overload.Paid
 	}
 	return scanned

@@ -202,7 +202,7 @@ func TestSendsOfThoseWhoPayAreRefusedLast(t *testing.T) {
 				}
 			}()
 			time.Sleep(10 * time.Millisecond)
-			if i%100 == 99 {
+			if i > 200 && i%100 == 99 {
 				go func() {
 					began := time.Now()
 					require.Equal(t, http.StatusOK, w.post("127.0.0.1:2000", send(50_000, 21_000)).Code)

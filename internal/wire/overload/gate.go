@@ -75,11 +75,11 @@ func (g *Gate) Visit(chain, caller string) *Visit {
 	return &Visit{gate: g, name: chain, lane: g.lanes[chain], caller: caller}
 }
 
-// Queues says whether the visit's lane has more than a burst waiting.
-func (v *Visit) Queues() bool {
+// Waiting says how long the oldest request of a class has waited in the visit's lane.
+func (v *Visit) Waiting(of Class) time.Duration {
 	v.gate.mu.Lock()
 	defer v.gate.mu.Unlock()
-	return v.lane.waiting > 0 && v.gate.clock.Since(v.lane.queuedAt) >= standsAfter
+	return v.lane.classes[of].longestWait(v.gate.clock.Now())
 }
 
 // Enter returns when a request of so many bytes has a seat. It keeps one that it has had only briefly, unless its class falls.
@@ -113,7 +113,7 @@ func (v *Visit) enter(ctx context.Context, of Class, bytes int, patience time.Du
 		v.waited += g.clock.Since(now)
 	}
 	if t.place != nil {
-		v.lane.giveUp(t)
+		v.lane.giveUp(g.clock.Now(), t)
 		g.observer.Refused(v.name, of)
 		return ErrBusy
 	}

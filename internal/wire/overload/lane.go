@@ -45,6 +45,10 @@ type class struct {
 	running int
 	flows   lru.BasicLRU[string, *flow]
 	queue   flowHeap // those with tickets
+
+	arrivals  list.List // its tickets, oldest first
+	refusedAt time.Time
+	rescued   bool // its last turn went to the oldest ticket
 }
 
 // flow is one caller's requests of one class.
@@ -66,7 +70,9 @@ type ticket struct {
 	flow   *flow
 	bytes  int
 	number uint64
-	place  *list.Element // nil: it does not wait
+	joined time.Time
+	// place is in its flow, and arrival in its class. They are nil unless it waits.
+	place, arrival *list.Element
 
 	prepaid  float64
 	seatedAt time.Time
@@ -104,7 +110,8 @@ func (l *lane) join(now time.Time, caller string, of Class, bytes int, begun boo
 	c := &l.classes[of]
 	f := c.flowOf(now, caller)
 	l.tickets++
-	t := &ticket{class: of, flow: f, bytes: bytes, number: l.tickets}
+	t := &ticket{class: of, flow: f, bytes: bytes, number: l.tickets, joined: now}
+	t.arrival = c.arrivals.PushBack(t)
 	if l.waiting == 0 {
 		l.queuedAt = now
 	}
@@ -151,6 +158,26 @@ func (c *class) price(t *ticket) float64 {
 
 func (c *class) first() *ticket { return c.queue[0].tickets.Front().Value.(*ticket) }
 
+// turn returns the ticket that gets the class's next seat. While the class has time for all, nobody is refused for a bad account:
+// every other turn then goes to a request whose patience is half over.
+func (c *class) turn(now time.Time) *ticket {
+	oldest := c.arrivals.Front().Value.(*ticket)
+	patience := terms[oldest.class].patience
+	c.rescued = !c.rescued && now.Sub(oldest.joined) > patience/2 && now.Sub(c.refusedAt) > patience
+	if c.rescued {
+		return oldest
+	}
+	return c.first()
+}
+
+// longestWait is that of the class's oldest request.
+func (c *class) longestWait(now time.Time) time.Duration {
+	if c.arrivals.Len() == 0 {
+		return 0
+	}
+	return now.Sub(c.arrivals.Front().Value.(*ticket).joined)
+}
+
 // reorder follows a change of a flow's account or tickets.
 func (c *class) reorder(f *flow) {
 	if first := f.tickets.Front(); first != nil {
@@ -163,7 +190,7 @@ func (c *class) reorder(f *flow) {
 // dispatch gives all free seats away.
 func (l *lane) dispatch(now time.Time) {
 	for c := l.next(); c != nil; c = l.next() {
-		t := c.first()
+		t := c.turn(now)
 		l.level = max(l.level, c.served)
 		l.unqueue(t)
 		l.seat(now, t, c.price(t))
@@ -199,7 +226,8 @@ func (l *lane) next() (best *class) {
 func (l *lane) unqueue(t *ticket) {
 	c, f := &l.classes[t.class], t.flow
 	f.tickets.Remove(t.place)
-	t.place = nil
+	c.arrivals.Remove(t.arrival)
+	t.place, t.arrival = nil, nil
 	l.waiting--
 	if f.tickets.Len() == 0 {
 		heap.Remove(&c.queue, f.index)
@@ -234,7 +262,8 @@ func (l *lane) leave(now time.Time, t *ticket) {
 }
 
 // giveUp takes a request out of the queue.
-func (l *lane) giveUp(t *ticket) {
+func (l *lane) giveUp(now time.Time, t *ticket) {
+	l.classes[t.class].refusedAt = now
 	l.unqueue(t)
 	t.flow.doubted = t.flow.tickets.Len() > 0
 	l.classes[t.class].reorder(t.flow)

@@ -97,7 +97,7 @@ func (m *machine) work() {
 			j.left -= share
 			j.by.worked += share
 		case m.now.Sub(j.asked) >= terms[j.class].patience:
-			m.giveUp(j.ticket)
+			m.giveUp(m.now, j.ticket)
 			j.by.refused++
 			return true
 		}
@@ -171,6 +171,20 @@ func TestNewcomerAmongManyHeavyCallers(t *testing.T) {
 	m.run(10 * time.Second)
 	require.Zero(t, user.refused)
 	require.Greater(t, user.served, 7)
+}
+
+func TestNobodyIsRefusedWhileThereIsTimeForAll(t *testing.T) {
+	m := newMachine(1)
+	m.late = true
+	for range 50 {
+		m.add(Send, 2*ms, 101*ms)
+	}
+	m.add(Send, 500*ms, 0)
+	unlucky := m.add(Send, 2*ms, time.Second)
+	m.classes[Send].flowOf(m.now, unlucky.name).usual = 1 // one request has met a pause of the client
+	m.jobs = append(m.jobs, &job{m.join(m.now, "", Send, 0, false), m.callers[50], m.now, 500 * ms})
+	m.run(10 * time.Second)
+	require.Zero(t, unlucky.refused)
 }
 
 func TestSlotsGoFirstOnlyWhileAQueueStands(t *testing.T) {
@@ -258,7 +272,7 @@ func FuzzLane(f *testing.F) {
 				if tickets[at].place == nil {
 					l.leave(now, tickets[at])
 				} else {
-					l.giveUp(tickets[at])
+					l.giveUp(now, tickets[at])
 				}
 				l.dispatch(now)
 				tickets = slices.Delete(tickets, at, at+1)

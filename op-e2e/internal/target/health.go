@@ -30,8 +30,8 @@ type Growth struct {
 
 // Gate is what the node's metrics say of shedding.
 type Gate struct {
-	LeastBudget float64 `json:"leastBudget"` // in cores
-	Refused     float64 `json:"refused"`
+	LeastSeats float64 `json:"leastSeats"`
+	Refused    float64 `json:"refused"`
 }
 
 // Failures are the signs that a chain has stopped, or may have.
@@ -58,7 +58,7 @@ func (h Health) String() string {
 	text := fmt.Sprintf("latest block %.1f s, set aside: %t | MB: %s | cores %.2f, the generator's %.2f",
 		h.Latest, h.SetAside, strings.Join(grown, ", "), h.Cores, h.OwnCores)
 	if h.Gate != nil {
-		text += fmt.Sprintf(" | gate: least budget %.2f cores, %.0f refused", h.Gate.LeastBudget, h.Gate.Refused)
+		text += fmt.Sprintf(" | gate: %.0f seats at least, %.0f refused", h.Gate.LeastSeats, h.Gate.Refused)
 	}
 	return text
 }

@@ -306,5 +306,5 @@ func gateSince(readings []gateReading, from time.Time) *Gate {
 	if math.IsInf(least, 1) {
 		return nil
 	}
-	return &Gate{LeastBudget: least, Refused: after - before}
+	return &Gate{LeastSeats: least, Refused: after - before}
 }
