@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"io"
 	"math/big"
+	"math/rand"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -274,7 +276,7 @@ func TestUnfinishedRequestsMakeWay(t *testing.T) {
 			}
 			held := 0
 			for b := range w.room.waiting {
-				held += b.text.Len()
+				held += b.size
 			}
 			require.LessOrEqual(t, held, roomSize+20*free, name)
 			require.Equal(t, http.StatusOK, w.post(bob, padded(4<<20)).Code, name)
@@ -327,4 +329,18 @@ func FuzzScan(f *testing.F) {
 		require.True(t, json.Valid(out.Body.Bytes()))
 		require.Less(t, out.Body.Len(), 300+16*len(request))
 	})
+}
+
+func TestBodyKeepsItsBytes(t *testing.T) {
+	rng := rand.New(rand.NewSource(1))
+	for range 200 {
+		b, want := newRoom().begin(""), make([]byte, rng.Intn(1<<rng.Intn(18))+1)
+		rng.Read(want)
+		for part := range slices.Chunk(want, 1+rng.Intn(1<<rng.Intn(16))) {
+			_, _ = b.Write(part)
+		}
+		b.peek()
+		got, _ := b.take()
+		require.True(t, bytes.Equal(want, got))
+	}
 }

@@ -1,7 +1,7 @@
 package door
 
 import (
-	"bytes"
+	"slices"
 	"sync"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/overload"
@@ -16,6 +16,11 @@ const (
 	// free is how much of each request is not counted. Its connection takes more than that.
 	free = 4 << 10
 )
+
+// chunk holds a part of a large request. Chunks are used again, so that uploads which are dropped leave no garbage.
+type chunk [16 << 10]byte
+
+var chunks = sync.Pool{New: func() any { return new(chunk) }}
 
 var errNoRoom = overload.Refusal("this node holds too many large requests, and has not run this one: send it again in a second")
 
@@ -34,7 +39,9 @@ func newRoom() *room { return &room{byCaller: map[string]int{}, waiting: map[*bo
 type body struct {
 	room    *room
 	caller  string
-	text    bytes.Buffer
+	text    []byte   // its start, or after peek all of it
+	rest    []*chunk // all are full but the last
+	size    int
 	counted int
 	dropped bool
 }
@@ -45,10 +52,44 @@ func (r *room) begin(caller string) *body { return &body{room: r, caller: caller
 func (b *body) Write(p []byte) (int, error) {
 	b.room.mu.Lock()
 	defer b.room.mu.Unlock()
-	if !b.dropped && b.growTo(b.text.Len()+len(p)) {
-		b.text.Write(p)
+	if !b.dropped && b.growTo(b.size+len(p)) {
+		b.append(p)
 	}
 	return len(p), nil
+}
+
+func (b *body) append(p []byte) {
+	if b.size+len(p) <= free {
+		b.text = append(b.text, p...)
+		b.size += len(p)
+		return
+	}
+	for len(p) > 0 {
+		used := (b.size - len(b.text)) % len(chunk{})
+		if used == 0 {
+			b.rest = append(b.rest, chunks.Get().(*chunk))
+		}
+		n := copy(b.rest[len(b.rest)-1][used:], p)
+		b.size += n
+		p = p[n:]
+	}
+}
+
+// join returns the text in one piece.
+func (b *body) join() []byte {
+	b.text = slices.Grow(b.text, b.size-len(b.text))
+	for _, c := range b.rest {
+		b.text = append(b.text, c[:min(len(c), b.size-len(b.text))]...)
+	}
+	b.recycle()
+	return b.text
+}
+
+func (b *body) recycle() {
+	for _, c := range b.rest {
+		chunks.Put(c)
+	}
+	b.rest = nil
 }
 
 // reserve counts bytes that its caller has elsewhere, if there is room for them.
@@ -102,14 +143,15 @@ func (b *body) add(size int) {
 func (b *body) drop() {
 	b.add(-b.counted)
 	delete(b.room.waiting, b)
-	b.text, b.dropped = bytes.Buffer{}, true
+	b.recycle()
+	b.text, b.size, b.dropped = nil, 0, true
 }
 
 // peek returns the text so far, for a moment. It is false if that was dropped.
 func (b *body) peek() ([]byte, bool) {
 	b.room.mu.Lock()
 	defer b.room.mu.Unlock()
-	return b.text.Bytes(), !b.dropped
+	return b.join(), !b.dropped
 }
 
 // take is peek until release.
@@ -117,7 +159,7 @@ func (b *body) take() ([]byte, bool) {
 	b.room.mu.Lock()
 	defer b.room.mu.Unlock()
 	delete(b.room.waiting, b)
-	return b.text.Bytes(), !b.dropped
+	return b.join(), !b.dropped
 }
 
 func (b *body) release() {

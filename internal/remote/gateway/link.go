@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"runtime"
+	"sync/atomic"
 	"time"
 
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
@@ -50,6 +51,7 @@ type link struct {
 	pulse   *pulse.Watch
 	waiting chan struct{} // has an element for each request. Each takes a descriptor, and one WebSocket can make any number
 	held    *heldAnswers
+	paced   atomic.Int64 // answers that go at their users' pace
 
 	calls, traces, trials *ration.Places
 	// unbounded is the one place for simulations at a client that does not bound their answers.

@@ -1,6 +1,8 @@
 package gateway
 
 import (
+	"cmp"
+	"context"
 	"math/big"
 	"sync"
 
@@ -8,6 +10,7 @@ import (
 	"github.com/ethereum/go-ethereum/common/lru"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/credit"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/overload"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/slots"
 )
@@ -20,6 +23,7 @@ const maxSent = 1 << 15
 type Payers struct {
 	credit   *credit.Book
 	senders  *lru.Cache[common.Hash, common.Address]
+	trying   sync.Map // by hash, a channel that is closed when its trial ends
 	baseFees sync.Map // *big.Int by chain
 }
 
@@ -39,6 +43,29 @@ func (p *Payers) SubblockCommitted(c slots.Committed) {
 				p.senders.Remove(tx.Hash)
 				p.credit.EarnFor(credit.Sends, sender, tx.GasUsed)
 			}
+		}
+	}
+}
+
+// awaitCopies returns when no copy of a transaction is being tried, which would make its own trial needless. Call done after that.
+func (p *Payers) awaitCopies(ctx context.Context, tx *signed) (done func(), _ error) {
+	ours := make(chan struct{})
+	for {
+		theirs, taken := p.trying.LoadOrStore(tx.Hash(), ours)
+		if !taken {
+			return func() {
+				p.trying.Delete(tx.Hash())
+				close(ours)
+			}, nil
+		}
+		resume := overload.Pause(ctx)
+		select {
+		case <-theirs.(chan struct{}):
+		case <-ctx.Done():
+		}
+		resume()
+		if err := cmp.Or(ctx.Err(), overload.Requeue(ctx, overload.Send)); err != nil {
+			return nil, err
 		}
 	}
 }

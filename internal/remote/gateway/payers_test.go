@@ -10,6 +10,7 @@ import (
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/credit"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/door"
@@ -32,15 +33,22 @@ func TestKnownTransactionIsNotTriedAgain(t *testing.T) {
 	w, tx := newWorld(t), newTx(0, 10)
 	w.triesPlain()
 	w.set("eth_getTransactionByHash", map[string]any{"blockNumber": nil})
+	done, err := w.gateway.measurers[0].Payers.awaitCopies(t.Context(), &signed{Transaction: tx})
+	require.NoError(t, err)
+	var copies errgroup.Group
 	for range 3 {
-		require.NoError(t, w.send(tx))
+		copies.Go(func() error { return w.send(tx) })
 	}
+	require.NoError(t, w.send(newTx(1, 10)), "another does not wait for it")
 	require.Equal(t, 1, w.trials())
+	done()
+	require.NoError(t, copies.Wait())
+	require.Equal(t, 2, w.trials())
 	require.Equal(t, 2, w.forwarded(), "the client has the answer")
 
 	w.set("eth_getTransactionByHash", nil)
 	require.NoError(t, w.send(tx))
-	require.Equal(t, 2, w.trials(), "the mempool has dropped it, and it may be remote by now")
+	require.Equal(t, 3, w.trials(), "the mempool has dropped it, and it may be remote by now")
 }
 
 func TestCreditComesWithTheBlock(t *testing.T) {

@@ -51,7 +51,7 @@ func (l *link) call(asking, ctx context.Context, out any, method string, args []
 		case user == nil:
 			text, err = l.held.readRest(asking, ctx, method, start, response.Body)
 		default:
-			ahead, err = readAhead(user, claim, start, response.Body)
+			ahead, err = l.readAhead(user, claim, method, start, response.Body)
 		}
 		return err
 	})
@@ -66,11 +66,18 @@ func (l *link) call(asking, ctx context.Context, out any, method string, args []
 	return nil
 }
 
+// maxPaced is how many of a chain's answers may keep their places for a slow user. It is less than any kind has.
+const maxPaced = 2
+
 // readAhead returns a whole answer, if there is room for it. Otherwise it streams the answer at the user's pace, and returns nil.
-func readAhead(user *exchange, room *ration.Claim, start []byte, rest io.Reader) (net.Buffers, error) {
+func (l *link) readAhead(user *exchange, room *ration.Claim, method string, start []byte, rest io.Reader) (net.Buffers, error) {
 	parts := net.Buffers{start}
 	for len(parts[len(parts)-1]) == ration.SmallAnswer {
-		if room.Grow(ration.SmallAnswer) != nil {
+		if refusal := room.Grow(ration.SmallAnswer); refusal != nil {
+			defer l.paced.Add(-1)
+			if l.paced.Add(1) > maxPaced && ration.Repeatable(method) {
+				return nil, refusal
+			}
 			return nil, user.stream(io.MultiReader(&parts, rest))
 		}
 		part, err := readPart(rest)

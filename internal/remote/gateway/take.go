@@ -56,10 +56,19 @@ func (s *server) checkWanted(ctx context.Context, tx *signed) error {
 
 // place is take for a transaction that is wanted.
 func (s *server) place(ctx context.Context, tx *signed, submit bool) (placement, error) {
-	if tx == nil || s.isPooled(ctx, tx) { // the client says what is wrong with it
+	if tx == nil { // the client says what is wrong with it
+		return unplaced, nil
+	}
+	tried, err := s.Payers.awaitCopies(ctx, tx)
+	if err != nil {
+		return unplaced, err
+	}
+	if s.isPooled(ctx, tx) { // likewise
+		tried()
 		return unplaced, nil
 	}
 	t, err := s.try(ctx, tx, submit)
+	tried()
 	switch {
 	case err != nil:
 		return unplaced, err

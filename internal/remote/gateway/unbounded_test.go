@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -200,6 +201,26 @@ func TestClientHoldsNoAnswerForASlowUser(t *testing.T) {
 	require.NoError(t, json.Unmarshal(user.Body.Bytes(), &answer))
 	require.Equal(t, "mine", answer.ID)
 	require.Equal(t, size, len(answer.Result)) //nolint:testifylint // Len would print it
+}
+
+func TestSlowUsersKeepNoPlaces(t *testing.T) {
+	w, user := newWorld(t), slowUser{httptest.NewRecorder(), make(chan struct{})}
+	w.set("eth_getBlockReceipts", strings.Repeat("a", 1<<20))
+	w.set("eth_getTransactionReceipt", map[string]any{})
+	require.NoError(t, w.link().held.Hold(t.Context(), ration.MaxHeld))
+	var slow sync.WaitGroup
+	for range usualPlaces() {
+		slow.Go(func() {
+			w.askAs(t.Context(), slowUser{httptest.NewRecorder(), user.may}, "eth_getBlockReceipts")
+		})
+	}
+	wait.Until(t, func() (asked bool) {
+		w.locked(func() { asked = w.asked["eth_getBlockReceipts"] == usualPlaces() })
+		return asked
+	})
+	require.NoError(t, w.fails("eth_getTransactionReceipt", common.Hash{}))
+	close(user.may)
+	slow.Wait()
 }
 
 func TestUserWhoHangsUpKeepsItsPlace(t *testing.T) {
