@@ -30,4 +30,4 @@ func (g gate) Refused(lane string, of overload.Class) {
 	g.refused.WithLabelValues(lane, of.String()).Inc()
 }
 
-func (g gate) Budget(lane string, seats int) { g.seats.WithLabelValues(lane).Set(float64(seats)) }
+func (g gate) Budget(lane string, seats float64) { g.seats.WithLabelValues(lane).Set(seats) }

@@ -143,6 +143,10 @@ func limited[T any](ctx context.Context, a *API, job simulation, run func(contex
 		return nil, &Error{Code: CodeBusy, Message: fmt.Sprintf("busy: %d simulations are running; try again, or with lower gas limits", a.cfg.MaxSimulations)}
 	}
 	defer a.simulations.Leave()
+	if err := overload.Requeue(waiting, overload.Check); err != nil {
+		settle(0, 0)
+		return nil, err
+	}
 	ctx, cancel = context.WithTimeout(ctx, a.cfg.SimulationTime)
 	defer cancel()
 	began := a.cfg.Now()

@@ -58,7 +58,7 @@ func (*service) Remote(ctx context.Context) string {
 type unobserved struct{}
 
 func (unobserved) Refused(string, overload.Class) {}
-func (unobserved) Budget(string, int)             {}
+func (unobserved) Budget(string, float64)         {}
 
 // world has three seats.
 type world struct {

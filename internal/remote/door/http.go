@@ -64,7 +64,11 @@ func (d *Door) Handler(next http.Handler) http.Handler {
 func receive(into *body, r *http.Request) (status int, _ *client.Error) {
 	tooLarge := r.ContentLength > maxRequest
 	if !tooLarge {
-		size, err := copyUpTo(into, r.Body, maxRequest+1)
+		most := r.ContentLength
+		if most < 0 { // not known
+			most = maxRequest
+		}
+		size, err := copyUpTo(into, r.Body, most+1)
 		if err != nil {
 			return http.StatusBadRequest, &client.Error{Code: client.CodeInvalidParams, Message: fmt.Sprintf("reading the request: %v", err)}
 		}
@@ -80,7 +84,7 @@ func receive(into *body, r *http.Request) (status int, _ *client.Error) {
 
 // copyUpTo has a small buffer, since every connection may be waiting in it.
 func copyUpTo(to io.Writer, from io.Reader, most int64) (int64, error) {
-	return io.CopyBuffer(to, io.LimitReader(from, most), make([]byte, 2<<10))
+	return io.CopyBuffer(to, io.LimitReader(from, most), make([]byte, min(most+1, 2<<10)))
 }
 
 // admit returns when a request has a seat, and its body can no longer be dropped.

@@ -68,7 +68,7 @@ func TestCreditComesWithTheBlock(t *testing.T) {
 type refusals chan overload.Class
 
 func (r refusals) Refused(_ string, of overload.Class) { r <- of }
-func (refusals) Budget(string, int)                    {}
+func (refusals) Budget(string, float64)                {}
 
 func TestTrialThatNobodyPaysForWaitsAmongSimulations(t *testing.T) {
 	var gate *overload.Gate

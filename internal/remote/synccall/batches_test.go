@@ -25,7 +25,7 @@ const rateLimit, rateBurst = 100, 400
 type unobserved struct{}
 
 func (unobserved) Refused(string, overload.Class) {}
-func (unobserved) Budget(string, int)             {}
+func (unobserved) Budget(string, float64)         {}
 
 // door stands between a gateway and its users.
 type door struct {

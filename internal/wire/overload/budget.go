@@ -1,6 +1,11 @@
 package overload
 
-import "time"
+import (
+	"math"
+	"time"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/limits"
+)
 
 const (
 	// A slot makes dozens of calls, one after the other. These are the delays that each may have: while blocks are on time, and
@@ -14,6 +19,11 @@ const (
 	// relax is how much of its way back to the usual seats a budget goes in a step, while nobody waits. Seats that cheap requests
 	// have earned would otherwise let a burst of heavy ones in.
 	relax = 0.02
+
+	// scarcest is the part of a seat that is left for the rationed classes, while a client is starved or blocks stay late.
+	scarcest = 0.1
+	// mostSaved bounds the time that a part of a seat can save up, or owe. A long call must not close its lane for seconds.
+	mostSaved = 50 * time.Millisecond
 
 	// standsAfter is how long a queue has to last to be more than a burst.
 	standsAfter = 100 * time.Millisecond
@@ -36,6 +46,8 @@ type demand struct {
 	// waited says that a request has found no seat, and most is how many have had one at a time. Both count from the last step.
 	waited bool
 	most   int
+	// worked is the time in which the rationed classes have had seats, since the last signals.
+	worked time.Duration
 	// queued is for how long the queue has not been empty.
 	queued time.Duration
 }
@@ -47,6 +59,8 @@ type budget struct {
 	// lent is the share of the seats that slots have now, and lendable for how much longer they may.
 	lent     float64
 	lendable time.Duration
+	// saved is the time for which the rationed classes may work, while there is only a part of a seat.
+	saved time.Duration
 
 	followed, stepped, lateAt time.Time
 }
@@ -64,7 +78,10 @@ func (b *budget) least() float64 { return float64(min(2, b.cores)) }
 func (b *budget) usual() float64 { return float64(b.cores + 2) }
 
 // limit is the number of seats that requests may have now.
-func (b *budget) limit() int { return int(b.seats * (1 - b.lent)) }
+func (b *budget) limit() int { return int(math.Ceil(math.Floor(max(1, b.seats)) * (1 - b.lent))) }
+
+// admits is false for a rationed class that has used its part of a seat.
+func (b *budget) admits(of Class) bool { return b.saved >= 0 || !terms[of].rationed }
 
 // atRest says that no step changes anything until requests crowd.
 func (b *budget) atRest() bool { return b.seats == b.usual() && b.lent == 0 }
@@ -74,18 +91,19 @@ func (b *budget) follow(now time.Time, s signals, d demand) (stepped bool) {
 	if s.late {
 		b.lateAt = now
 	}
-	b.lend(now, s.working, d.queued >= standsAfter)
+	elapsed := min(now.Sub(b.followed), time.Minute)
+	b.followed = now
+	b.lend(elapsed, s.working, d.queued >= standsAfter)
+	b.save(elapsed, d.worked)
 	if now.Sub(b.stepped) < stepEvery {
 		return false
 	}
 	b.stepped = now
-	b.step(s.delay, now.Sub(b.lateAt) < lateFor, d)
+	b.step(s, now.Sub(b.lateAt) < lateFor, d)
 	return true
 }
 
-func (b *budget) lend(now time.Time, working int, queueStands bool) {
-	elapsed := min(now.Sub(b.followed), time.Minute)
-	b.followed = now
+func (b *budget) lend(elapsed time.Duration, working int, queueStands bool) {
 	if b.lent > 0 {
 		b.lendable -= elapsed
 	}
@@ -96,12 +114,26 @@ func (b *budget) lend(now time.Time, working int, queueStands bool) {
 	}
 }
 
-func (b *budget) step(delay time.Duration, late bool, d demand) {
+func (b *budget) save(elapsed, worked time.Duration) {
+	if b.seats >= 1 {
+		b.saved = 0
+		return
+	}
+	b.saved += time.Duration(b.seats*float64(elapsed)) - worked
+	b.saved = min(max(b.saved, -mostSaved), mostSaved)
+}
+
+func (b *budget) step(s signals, wasLate bool, d demand) {
+	used := min(b.seats, float64(max(1, d.most)))
 	switch {
-	case delay > tolerated, late && delay > toleratedWhenLate:
-		b.seats = max(b.least(), shrink*min(b.seats, float64(d.most)))
+	case d.waited && (s.delay > limits.Allowance || s.late && s.delay > tolerated):
+		b.seats = max(scarcest, shrink*used)
+	case s.delay > tolerated, wasLate && s.delay > toleratedWhenLate:
+		b.seats = max(min(b.seats, b.least()), shrink*used)
+	case b.seats < 1:
+		b.seats += scarcest / 2
 	case b.lent > 0: // the delay says nothing of what the seats would cost
-	case d.waited && late:
+	case d.waited && wasLate:
 		b.seats++
 	case d.waited:
 		b.seats *= grow

@@ -26,12 +26,15 @@ var terms = [classes]struct {
 	name     string
 	weight   float64
 	patience time.Duration
+	// rationed says that even one seat can be too much for it. A simulation can stall a client, and most of a stranger's bundle is
+	// work after its answer, at all operators.
+	rationed bool
 }{
-	Simulation: {"simulation", 1, 3 * time.Second},
-	Read:       {"read", 4, 3 * time.Second},
-	Send:       {"send", 16, 4 * time.Second},
-	Paid:       {"paid", 64, 5 * time.Second},
-	Check:      {"check", 16, forever},
+	Simulation: {"simulation", 1, 3 * time.Second, true},
+	Read:       {"read", 4, 3 * time.Second, false},
+	Send:       {"send", 16, 4 * time.Second, true},
+	Paid:       {"paid", 64, 5 * time.Second, false},
+	Check:      {"check", 16, forever, false},
 }
 
 func (c Class) String() string { return terms[c].name }

@@ -4,6 +4,7 @@
 //
 //   - A lane's budget of seats follows the slots (budget.go). A probe waits wherever a slot would: in op-node's scheduler, in the
 //     kernel's and in the engine's. The budget halves while that takes long, and grows while requests wait.
+//     Below one seat, strangers' work gets only a part of the time.
 //   - While a queue stands, a slot that works takes its cores' share of the seats. On a small machine, that is all of them. So
 //     transactions are admitted no faster than blocks take them, and no core idles.
 //   - Requests without a seat wait in a fair queue (lane.go): classes share the time by weight, and a class's callers equally.

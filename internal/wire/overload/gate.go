@@ -30,7 +30,7 @@ func Refusal(why string) *client.Error {
 // Observer learns what the gate does. It must not wait.
 type Observer interface {
 	Refused(lane string, of Class)
-	Budget(lane string, seats int)
+	Budget(lane string, seats float64)
 }
 
 // Gate has the lanes. Their budgets stay as they are unless Run runs.
@@ -48,7 +48,7 @@ func New(c clock.Clock, cores int, chains []string, o Observer) *Gate {
 	g := &Gate{clock: c, observer: o, crowding: make(chan struct{}, 1), lanes: map[string]*lane{}}
 	for _, name := range append([]string{Common}, chains...) {
 		g.lanes[name] = newLane(cores)
-		o.Budget(name, int(g.lanes[name].budget.seats))
+		o.Budget(name, g.lanes[name].budget.seats)
 	}
 	return g
 }

@@ -18,14 +18,15 @@ import (
 
 type unobserved struct{}
 
-func (unobserved) Refused(string, Class) {}
-func (unobserved) Budget(string, int)    {}
+func (unobserved) Refused(string, Class)  {}
+func (unobserved) Budget(string, float64) {}
 
 func TestOneChainsTroubleRefusesNoOthersUsers(t *testing.T) {
 	for name, c := range map[string]struct {
 		delay   time.Duration
 		failure error
 		apart   bool
+		late    bool
 		refuses bool
 	}{
 		"its client is slow":        {delay: 300 * ms, refuses: true},
@@ -33,7 +34,7 @@ func TestOneChainsTroubleRefusesNoOthersUsers(t *testing.T) {
 		"its client hangs":          {delay: time.Hour, apart: true},
 		"its client is gone":        {failure: errors.New("refused"), apart: true},
 		"its client is far away":    {delay: 8 * ms},
-		"no quorum makes its block": {},
+		"no quorum makes its block": {late: true},
 	} {
 		bubble.Test(t, func(t *testing.T) {
 			ctx, stop := context.WithCancel(t.Context())
@@ -42,7 +43,7 @@ func TestOneChainsTroubleRefusesNoOthersUsers(t *testing.T) {
 			all.Go(func() {
 				g.Run(ctx, Sequencer{
 					Chains: func() []Chain {
-						return []Chain{{Name: "1", Late: true, Working: c.delay > farthest, Apart: c.apart}, {Name: "2", Late: !c.apart}}
+						return []Chain{{Name: "1", Late: c.apart || c.late, Working: c.delay > farthest, Apart: c.apart}, {Name: "2", Late: c.late}}
 					},
 					Probe: func(ctx context.Context, chain string) error {
 						if chain == "2" {
@@ -87,6 +88,15 @@ func full(t *testing.T, of Class) (g *Gate, seated []*Visit) {
 		seated = append(seated, v)
 	}
 	return g, seated
+}
+
+func TestDelayOfTheCommonLane(t *testing.T) {
+	delays := map[string]time.Duration{"1": ms, "2": 50 * ms, "3": time.Second}
+	onTime, late := []Chain{{Name: "1"}, {Name: "2"}, {Name: "3", Apart: true, Late: true}}, []Chain{{Name: "1", Late: true}, {Name: "2"}}
+	require.Equal(t, signals{delay: ms}, signalsOf(Common, false, onTime, delays))
+	require.Equal(t, signals{delay: 50 * ms}, signalsOf(Common, true, onTime, delays))
+	require.Equal(t, signals{delay: 50 * ms, late: true}, signalsOf(Common, false, late, delays))
+	require.Equal(t, signals{delay: time.Second, late: true}, signalsOf("3", false, onTime, delays))
 }
 
 func TestWhoIsRefusedLast(t *testing.T) {

@@ -36,6 +36,9 @@ type lane struct {
 	queuedAt time.Time // since when somebody waits
 	waited   bool      // since the budget's last step
 	most     int       // likewise, of those that run
+	// worked is the time of the rationed classes' seats since the last signals, up to countedAt.
+	worked    time.Duration
+	countedAt time.Time
 }
 
 type class struct {
@@ -90,7 +93,9 @@ func newLane(cores int) *lane {
 
 // follow has the budget take in the signals of a moment.
 func (l *lane) follow(now time.Time, s signals) {
-	d := demand{waited: l.waited, most: l.most}
+	l.count(now)
+	d := demand{waited: l.waited, most: l.most, worked: l.worked}
+	l.worked = 0
 	if l.waiting > 0 {
 		d.queued = now.Sub(l.queuedAt)
 	}
@@ -98,6 +103,16 @@ func (l *lane) follow(now time.Time, s signals) {
 		l.waited, l.most = false, l.running
 	}
 	l.dispatch(now)
+}
+
+// count comes before each change of how many run.
+func (l *lane) count(now time.Time) {
+	for of := range classes {
+		if terms[of].rationed {
+			l.worked += time.Duration(l.classes[of].running) * now.Sub(l.countedAt)
+		}
+	}
+	l.countedAt = now
 }
 
 // crowded says whether the budget needs signals.
@@ -213,7 +228,7 @@ func (l *lane) next() (best *class) {
 		if l.running >= limit && c.running > 0 { // only the classes above it may overtake
 			break
 		}
-		if len(c.queue) == 0 {
+		if len(c.queue) == 0 || !l.budget.admits(Class(i)) {
 			continue
 		}
 		if after := c.served + c.price(c.first())/terms[i].weight; after < least {
@@ -236,6 +251,7 @@ func (l *lane) unqueue(t *ticket) {
 
 // seat gives a request a seat, whether one is free or not.
 func (l *lane) seat(now time.Time, t *ticket, prepaid float64) {
+	l.count(now)
 	t.seatedAt, t.prepaid = now, prepaid
 	l.classes[t.class].running++
 	l.running++
@@ -256,6 +272,7 @@ func (l *lane) leave(now time.Time, t *ticket) {
 		sharing++
 	}
 	c.level += took / float64(sharing)
+	l.count(now)
 	c.running--
 	l.running--
 	l.charge(t, took-t.prepaid)

@@ -208,6 +208,24 @@ func TestSlotsGoFirstOnlyWhileAQueueStands(t *testing.T) {
 	require.Greater(t, user.served, 100, "users are still served")
 }
 
+// Others starve the machine, such as the leaders who run what strangers have sent.
+func TestStrangersGetAPartOfASeatWhileBlocksStayLate(t *testing.T) {
+	m := newMachine(2)
+	m.late, m.slow = true, 40*ms
+	strangers, readers, payers := m.add(Send, 10*ms, 10*ms), m.add(Read, ms, 20*ms), m.add(Paid, 2*ms, 20*ms)
+	m.run(2 * time.Second)
+	m.forget()
+	m.run(10 * time.Second)
+	require.InEpsilon(t, scarcest*10, strangers.worked.Seconds(), 0.5)
+	require.Zero(t, readers.refused+payers.refused)
+
+	m.late, m.slow = false, 0
+	m.run(3 * time.Second)
+	m.forget()
+	m.run(5 * time.Second)
+	require.Zero(t, strangers.refused)
+}
+
 func TestRecovery(t *testing.T) {
 	m := newMachine(2)
 	m.late = true
@@ -280,7 +298,7 @@ func FuzzLane(f *testing.F) {
 				tickets = append(tickets, l.join(now, fmt.Sprint(n%7), Class(n%int(classes)), n<<10, n%3 == 0))
 			}
 			waiting := len(slices.DeleteFunc(slices.Clone(tickets), func(t *ticket) bool { return t.place == nil }))
-			if l.waiting != waiting || l.running != len(tickets)-waiting || waiting > 0 && l.running < l.budget.limit() || l.budget.seats < 2 {
+			if l.waiting != waiting || l.running != len(tickets)-waiting || waiting > 0 && l.running < l.budget.limit() && l.budget.admits(Send) || l.budget.seats < scarcest {
 				t.Fatalf("%d wait, of %d: %d, %d, %+v", waiting, len(tickets), l.waiting, l.running, l.budget)
 			}
 		}

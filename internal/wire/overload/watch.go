@@ -2,6 +2,7 @@ package overload
 
 import (
 	"context"
+	"slices"
 	"time"
 )
 
@@ -75,32 +76,39 @@ func (g *Gate) follow(chains []Chain, delays map[string]time.Duration) (crowded 
 	now := g.clock.Now()
 	for name, l := range g.lanes {
 		if l.crowded() {
-			l.follow(now, signalsOf(name, chains, delays))
-			g.observer.Budget(name, int(l.budget.seats))
+			l.follow(now, signalsOf(name, l.classes[Simulation].running > 0, chains, delays))
+			g.observer.Budget(name, l.budget.seats)
 			crowded = true
 		}
 	}
 	return crowded
 }
 
-// signalsOf takes the delays of the engines that answer. The common lane has the least: what delays all of them is in this process,
-// or on its machine.
-func signalsOf(lane string, chains []Chain, delays map[string]time.Duration) (s signals) {
-	s.delay = delays[lane]
-	if lane == Common && len(delays) > 0 {
-		s.delay = probeTime
-		for _, delay := range delays {
-			s.delay = min(s.delay, delay)
-		}
-	}
+// signalsOf takes the delays of the engines that answer.
+//
+// The common lane's requests can reach any engine. It has the longest delay while its simulations run, or the chains are late
+// together. Otherwise it has the shortest, which is that of this process or its machine.
+func signalsOf(lane string, simulates bool, chains []Chain, delays map[string]time.Duration) (s signals) {
+	var together []time.Duration
 	for _, c := range chains {
 		if c.Apart && c.Name != lane {
 			continue
+		}
+		if delay, known := delays[c.Name]; known {
+			together = append(together, delay)
 		}
 		s.late = s.late || c.Late
 		if c.Working {
 			s.working++
 		}
+	}
+	switch {
+	case lane != Common, len(together) == 0:
+		s.delay = delays[lane]
+	case simulates, s.late:
+		s.delay = slices.Max(together)
+	default:
+		s.delay = slices.Min(together)
 	}
 	return s
 }

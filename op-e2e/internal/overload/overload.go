@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
@@ -78,8 +79,9 @@ func (r *run) phases(ctx context.Context, rep *Report) {
 
 	began = r.mark()
 	for offered := time.Duration(0); offered < halfTime || !rep.Recovered && offered < mostRecovery; offered += slice {
+		from := time.Now()
 		last := r.offerFor(users, rep.Capacity/2, slice)
-		rep.Recovered = last.turnedAway() == 0 && last.Health.Latest <= late.Seconds()
+		rep.Recovered = r.allPromptSince(from) && last.Health.Latest <= late.Seconds()
 	}
 	rep.After = r.since(began)
 	r.endSends(ctx, giveUp)
@@ -127,6 +129,13 @@ func (r *run) endSends(ctx context.Context, giveUp func()) {
 }
 
 func (s send) prompt() bool { return s.outcome == accepted && s.ended.Sub(s.began) <= late }
+
+// allPromptSince says that sends have begun since some time, and that all which have ended were prompt. Older ones say nothing of
+// the node: ethers pauses for longer after each refusal.
+func (r *run) allPromptSince(from time.Time) bool {
+	recent := slices.DeleteFunc(slices.Clone(r.sends()), func(s send) bool { return s.began.Before(from) })
+	return len(recent) > 0 && !slices.ContainsFunc(recent, func(s send) bool { return !s.prompt() })
+}
 
 // recovery returns Report.BlocksBack and SendsBack.
 func (r *run) recovery(from time.Time) (blocks, sends float64) {

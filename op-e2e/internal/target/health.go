@@ -58,7 +58,7 @@ func (h Health) String() string {
 	text := fmt.Sprintf("latest block %.1f s, set aside: %t | MB: %s | cores %.2f, the generator's %.2f",
 		h.Latest, h.SetAside, strings.Join(grown, ", "), h.Cores, h.OwnCores)
 	if h.Gate != nil {
-		text += fmt.Sprintf(" | gate: %.0f seats at least, %.0f refused", h.Gate.LeastSeats, h.Gate.Refused)
+		text += fmt.Sprintf(" | gate: %.1f seats at least, %.0f refused", h.Gate.LeastSeats, h.Gate.Refused)
 	}
 	return text
 }
