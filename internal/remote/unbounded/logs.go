@@ -151,7 +151,8 @@ func partOf(ratios []float64, most float64) (blocks uint64) {
 }
 
 func (s *search) searchPart(ctx context.Context, first, last uint64) error {
-	if s.parts++; s.parts > maxParts {
+	s.parts++
+	if s.parts > maxParts {
 		return s.tooWide("this node's client cannot safely search so many blocks", first)
 	}
 	part := s.criteria
