@@ -24,6 +24,8 @@ const (
 	slice = 5 * time.Second
 	// halfTime is that of the first phase. The last one takes as long at least.
 	halfTime, mostRecovery = 2 * slice, 6 * slice
+	// warmUpRate is well below what one core sustains.
+	warmUpRate = 150
 	// drainTime is for how long accepted transactions may still wait once the load has ended.
 	drainTime = time.Minute
 	// late is when a block or an answer is late.
@@ -51,6 +53,7 @@ func Run(ctx context.Context, n *target.Node, cfg Config) *Report {
 	rep := &Report{Capacity: cfg.Capacity, Given: cfg.Capacity > 0}
 	var err error
 	if !rep.Given {
+		r.offerFor(ctx, warmUpRate, halfTime) // or the first rate would fail for cold caches
 		rep.Capacity, err = search(func(rate float64) (bool, error) { return r.sustains(ctx, rate) })
 		generator.Sleep(ctx, slice) // the search has overloaded the node too
 	}
