@@ -75,8 +75,9 @@ func TestOperatorLearnsOfRefusals(t *testing.T) {
 	sh := s.sequencer.(*shared)
 	impatient, leave := context.WithCancel(t.Context())
 	leave()
-	for sh.shedding.gate.Visit("901", "").Enter(impatient, overload.Read, 0) == nil {
-	}
+	wait.Until(t, func() bool { // until all seats are taken
+		return sh.shedding.gate.Visit("901", "").Enter(impatient, overload.Read, 0) != nil
+	})
 	wait.Until(t, func() bool { return reports(t, s, trouble.Overload) })
 	families, err := sh.Metrics().Gather()
 	require.NoError(t, err)

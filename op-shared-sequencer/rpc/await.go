@@ -39,6 +39,9 @@ func (a *API) awaitEnd(ctx context.Context, hash common.Hash) {
 func await(ctx context.Context, most time.Duration, done func() bool) {
 	ctx, cancel := context.WithTimeout(ctx, most)
 	defer cancel()
-	for !done() && overload.Sleep(ctx, awaitEvery) {
+	for !done() {
+		if !overload.Sleep(ctx, awaitEvery) {
+			return
+		}
 	}
 }

@@ -167,6 +167,7 @@ const drainPoll = 20 * time.Millisecond
 // Drain refuses all further sends. It waits until the sends and simulations so far are answered, or ctx ends.
 func (d *Door) Drain(ctx context.Context) {
 	d.draining.Store(true)
-	for d.working.Load() > 0 && d.cfg.Clock.SleepCtx(ctx, drainPoll) == nil {
+	for d.working.Load() > 0 && ctx.Err() == nil {
+		_ = d.cfg.Clock.SleepCtx(ctx, drainPoll)
 	}
 }

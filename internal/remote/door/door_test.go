@@ -20,6 +20,7 @@ import (
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/crypto"
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ethereum-optimism/optimism/op-service/clock"
@@ -207,8 +208,8 @@ func TestSendsOfThoseWhoPayAreRefusedLast(t *testing.T) {
 			if i > 200 && i%100 == 99 {
 				go func() {
 					began := time.Now()
-					require.Equal(t, http.StatusOK, w.post("127.0.0.1:2000", send(50_000, 21_000)).Code)
-					require.Less(t, time.Since(began), 300*time.Millisecond)
+					assert.Equal(t, http.StatusOK, w.post("127.0.0.1:2000", send(50_000, 21_000)).Code)
+					assert.Less(t, time.Since(began), 300*time.Millisecond)
 				}()
 			}
 		}

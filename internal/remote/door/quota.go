@@ -72,6 +72,9 @@ func (d *Door) count(ctx context.Context, remote string, calls int) error {
 
 // awaitQuota returns when an address may make calls again, or ctx ends.
 func (d *Door) awaitQuota(ctx context.Context, remote string) {
-	for ctx.Err() == nil && d.count(ctx, remote, 0) != nil {
+	for ctx.Err() == nil {
+		if d.count(ctx, remote, 0) == nil {
+			return
+		}
 	}
 }

@@ -69,6 +69,7 @@ type socket struct {
 	visit          *overload.Visit // of the frames that the server reads
 	open           context.Context
 	cancel         func()
+	closed         atomic.Bool
 
 	writing sync.Mutex // locked while the peer has yet to take some bytes
 
@@ -135,7 +136,7 @@ func (s *socket) awaitPeer() {
 
 // Close implements net.Conn.
 func (s *socket) Close() error {
-	if s.open.Err() != nil {
+	if s.closed.Swap(true) {
 		return nil
 	}
 	s.cancel()

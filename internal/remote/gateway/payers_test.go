@@ -101,11 +101,13 @@ func TestHeavyTrialsHavePlaces(t *testing.T) {
 	w.triesPlain()
 	end, taken := make(chan struct{}), make(chan struct{})
 	for range usualPlaces() {
-		go w.link().trials.Do(t.Context(), func() error {
-			taken <- struct{}{}
-			<-end
-			return nil
-		})
+		go func() {
+			_ = w.link().trials.Do(t.Context(), func() error {
+				taken <- struct{}{}
+				<-end
+				return nil
+			})
+		}()
 		<-taken
 	}
 	require.NoError(t, w.send(newTx(0, 10)), "a light one needs none")

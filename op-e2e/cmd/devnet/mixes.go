@@ -67,7 +67,7 @@ func runMixes(c *cli.Context) error {
 			result := mixes.Run(c.Context, cfg, m)
 			rep = append(rep, result)
 			fmt.Fprintln(c.App.Writer, result)
-			if err := errors.Join(writeReport(c.String(mixesReportFlag.Name), rep), c.Context.Err()); err != nil {
+			if err := errors.Join(writeReport(c.String(mixesReportFlag.Name), rep), c.Err()); err != nil {
 				return nil, err
 			}
 		}

@@ -37,10 +37,12 @@ func testSender(f Flow, url string) *sender {
 }
 
 func TestASeedGivesTheSameMix(t *testing.T) {
-	require.Equal(t, Draw(7), Draw(7))
+	again := Draw(7)
+	require.Equal(t, Draw(7), again)
 	require.NotEqual(t, Draw(7).Flows, Draw(8).Flows)
 	for _, f := range Draw(7).Flows {
-		require.Equal(t, testSender(f, "").body(0), testSender(f, "").body(0), f.Kind)
+		first, second := testSender(f, ""), testSender(f, "")
+		require.Equal(t, first.body(0), second.body(0), f.Kind)
 	}
 }
 
