@@ -304,7 +304,7 @@ ENGINE_FLAGS = $(if $(ENGINES),--engines $(ENGINES)) $(RETH_FLAG)
 ENGINE_PROGRAM = $(if $(filter stock,$(ENGINES)),stock-op-geth,op-geth)
 
 .PHONY: bench-abuse
-bench-abuse: contracts bin/devnet ## users beside strangers' junk, and three times too many users: build/reports/abuse.json (ENGINES=stock RETH=<path> ONLY='at once,overload')
+bench-abuse: contracts bin/devnet ## users beside strangers' junk, and three times too many users: build/reports/abuse.json (ENGINES=stock RETH=<path> ONLY=once,overload)
 	@ops/scripts/programs.sh op-node op-batcher $(ENGINE_PROGRAM)
 	bin/devnet abuse $(ENGINE_FLAGS) $(if $(ONLY),--only '$(ONLY)') $(ARGS)
 
