@@ -57,6 +57,7 @@ type Node struct {
 	operator *cluster.Node
 	dice     *rand.Rand
 	rich     devnet.Account
+	bundler  devnet.Account
 	subjects subjects
 
 	sequencer, gateway, wallet, client string // URLs; all but the first are of the home chain
@@ -88,9 +89,10 @@ func Adjust(n *cluster.Node) error {
 
 // Start returns when the chains are on time. The context that it returns ends when a process exceeds its memory.
 func Start(ctx context.Context, cfg Config) (_ *Node, _ context.Context, err error) {
-	n := &Node{Config: cfg, dice: rand.New(rand.NewPCG(cfg.Seed, 0)), rich: devnet.MustFresh(), peaks: map[string]int{}}
+	n := &Node{Config: cfg, dice: rand.New(rand.NewPCG(cfg.Seed, 0)), rich: devnet.MustFresh(), bundler: devnet.MustFresh(), peaks: map[string]int{}}
 	state := contracts()
 	state[n.rich.Address] = types.Account{Balance: new(big.Int).Mul(big.NewInt(1000), big.NewInt(params.Ether))}
+	state[n.bundler.Address] = state[n.rich.Address]
 	plan := schedule.Schedule{Operators: 1, Subblocks: 4, BlockTimes: map[uint64]uint64{home: 2, away: 2}}
 	n.cluster, err = cluster.Start(ctx, cluster.Config{
 		Schedule: plan.Slowed(pace.Seconds(1)), Programs: cfg.Programs, Gateway: true, Direct: true, Adjust: Adjust,

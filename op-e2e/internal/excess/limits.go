@@ -152,9 +152,12 @@ func (n *Node) Limits(ctx context.Context) error {
 	}
 	holds("no more are", way{n.walletOf(1024), overHTTP}, callOf("session_open"), all(client.CodePoolFull, 1))
 
-	tooLarge := func(o *outcome) bool { return o.says("ask for less") }
-	holds("a wallet gets no answer of over 10 MiB", way{n.wallet, overHTTP}, callOf("eth_call", ending(explainer, 2e6), "latest"), tooLarge)
-	holds("a WebSocket gets none of over 64 MiB", way{n.gateway, overSocket}, simulation(returner, 200_000, 170), tooLarge)
+	holds("a revert's long reason is only in its data", way{n.wallet, overHTTP}, callOf("eth_call", ending(explainer, 2e6), "latest"), func(o *outcome) bool {
+		return o.count(codeReverted) == 1 && o.bytes < 2*2e6+64<<10
+	})
+	holds("a simulation has no answer of over 16 MiB", way{n.gateway, overSocket}, simulation(returner, 200_000, 170), func(o *outcome) bool {
+		return o.says("simulate fewer")
+	})
 	n.reportPeaks("limits")
 	return errors.Join(faults...)
 }

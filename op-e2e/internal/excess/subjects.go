@@ -44,7 +44,7 @@ func ending(contract common.Address, bytes int) object {
 type subjects struct {
 	tx, block common.Hash // it has logged and returned a megabyte
 	number    hexutil.Uint64
-	bundle    common.Hash // of half a megabyte, which waits
+	bundle    common.Hash // of half a megabyte, which has run: nobody gets one that waits
 }
 
 func (n *Node) sign(tx devnet.Tx) hexutil.Bytes {
@@ -52,11 +52,13 @@ func (n *Node) sign(tx devnet.Tx) hexutil.Bytes {
 }
 
 // bundleOf has transactions with so much data each.
-func (n *Node) bundleOf(items, data int) object {
+func (n *Node) bundleOf(items, data int) object { return bundleBy(n.rich, 1, items, data) }
+
+func bundleBy(from devnet.Account, nonce uint64, items, data int) object {
 	var all []client.ItemArgs
 	for i := range uint64(items) {
-		tx := devnet.Tx{Chain: home, Nonce: 1 + i, To: n.rich.Address, Data: make([]byte, data), Gas: uint64(30_000 + 10*data)}
-		all = append(all, client.Transaction(home, n.sign(tx)))
+		tx := devnet.Tx{Chain: home, Nonce: nonce + i, To: from.Address, Data: make([]byte, data), Gas: uint64(30_000 + 10*data)}
+		all = append(all, client.Transaction(home, must.Get(must.Get(from.Sign(tx)).MarshalBinary())))
 	}
 	return object{"items": all}
 }
@@ -83,11 +85,8 @@ func (n *Node) prepare(ctx context.Context) error {
 	}); err != nil {
 		return err
 	}
-	waiting := n.bundleOf(4, 120<<10)
-	waiting["firstSlot"] = hexutil.Uint64(time.Now().Unix() + 500)
-	waiting["expirySlot"] = hexutil.Uint64(time.Now().Unix() + 550)
 	var sent client.SendResult
-	err := result(ctx, &sent, n.sequencer, callOf("sharedseq_sendBundle", waiting))
+	err := result(ctx, &sent, n.sequencer, callOf("sharedseq_sendBundle", bundleBy(n.bundler, 0, 4, 120<<10)))
 	s.bundle = sent.BundleHash
 	return err
 }
