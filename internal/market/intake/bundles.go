@@ -122,14 +122,19 @@ func bytesOf(e *bundlepool.Entry) credit.Work {
 	return bytes
 }
 
-// senderOf is false for anything but a transaction that is signed for a chain.
-func senderOf(data []byte) (common.Address, bool) {
+// Decode is false for anything but a transaction that is signed for a chain.
+func Decode(data []byte) (*types.Transaction, bool) {
 	tx := new(types.Transaction)
 	if tx.UnmarshalBinary(data) != nil || txsize.Check(tx) != nil {
-		return common.Address{}, false
+		return nil, false
 	}
 	signedForChain := !tx.IsDepositTx() && tx.Protected() && tx.ChainId().Sign() > 0
-	if !signedForChain {
+	return tx, signedForChain
+}
+
+func senderOf(data []byte) (common.Address, bool) {
+	tx, signed := Decode(data)
+	if !signed {
 		return common.Address{}, false
 	}
 	sender, err := types.Sender(types.LatestSignerForChainID(tx.ChainId()), tx)

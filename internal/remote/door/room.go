@@ -123,7 +123,8 @@ func (r *room) greediest(growing *body) *body {
 	worst := growing
 	for b := range r.waiting {
 		holds, most := r.byCaller[b.caller], r.byCaller[worst.caller]
-		if holds > most || worst != growing && holds == most && b.counted > worst.counted {
+		winsTie := worst != growing && b.counted > worst.counted
+		if holds > most || holds == most && winsTie {
 			worst = b
 		}
 	}

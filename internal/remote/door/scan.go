@@ -6,12 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ethereum/go-ethereum/core/types"
-
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/credit"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/intake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/signers/recovered"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/overload"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/txsize"
 )
 
 const (
@@ -60,7 +58,7 @@ func classify(method string, size int) (_ overload.Class, counts bool) {
 }
 
 // scan returns the lowest class of a request's calls, and how many of them count against a quota. It is no parser, which would
-// take a hundred times as long: a request that misleads it gains only the seat in which it is parsed.
+// cost what the door is to save: a request that misleads it gains only the seat in which it is parsed.
 func scan(request []byte) (class overload.Class, counted int) {
 	class, calls, rest := overload.Check, 0, request
 	for ; calls < maxBatch; calls++ {
@@ -95,9 +93,12 @@ func pays(book *credit.Book, send []byte) bool {
 		if len(text) > maxSigned {
 			return false
 		}
-		tx := new(types.Transaction)
 		raw, err := hex.AppendDecode(nil, text)
-		if err != nil || tx.UnmarshalBinary(raw) != nil || tx.IsDepositTx() || txsize.Check(tx) != nil || tx.ChainId().Sign() <= 0 {
+		if err != nil {
+			return false
+		}
+		tx, signed := intake.Decode(raw)
+		if !signed {
 			return false
 		}
 		sender, err := recovered.InPassing(tx.ChainId(), tx)

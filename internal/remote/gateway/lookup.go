@@ -34,7 +34,7 @@ func (s *server) find(ctx context.Context, method string, hash common.Hash) (ans
 
 // GetTransactionByHash also finds those at the sequencer. With its signature, anybody could have one run alone, through the mempool.
 func (m *eth) GetTransactionByHash(ctx context.Context, hash common.Hash) (json.RawMessage, error) {
-	known, err := m.lookUp(ctx, "eth_getTransactionByHash", hash)
+	known, err := m.find(ctx, "eth_getTransactionByHash", hash)
 	if w := m.Pool.WalletTxByHash(m.chain.ID, hash); err == nil && absent(known) && w.Live() {
 		return ethrpc.Unsigned(w.From, w.Tx)
 	}
@@ -43,11 +43,7 @@ func (m *eth) GetTransactionByHash(ctx context.Context, hash common.Hash) (json.
 
 // GetRawTransactionByHash finds only the client's, for the same reason.
 func (m *eth) GetRawTransactionByHash(ctx context.Context, hash common.Hash) (json.RawMessage, error) {
-	return m.lookUp(ctx, "eth_getRawTransactionByHash", hash)
-}
-
-func (s *server) lookUp(ctx context.Context, method string, hash common.Hash) (json.RawMessage, error) {
-	return s.find(ctx, method, hash)
+	return m.find(ctx, "eth_getRawTransactionByHash", hash)
 }
 
 // GetTransactionReceipt fails for a transaction that was dropped. With null a wallet would wait for ever.

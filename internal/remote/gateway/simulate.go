@@ -98,7 +98,7 @@ func gasLimitsOf(request param) (limits []uint64, err error) {
 	return limits, err
 }
 
-// heavily counts a user's trace or simulation, and has it answered within a place.
+// heavily has a user's trace or simulation answered within a place.
 func (s *server) heavily(ctx context.Context, answer func() (json.RawMessage, error)) (out json.RawMessage, _ error) {
 	err := s.link.traces.Do(ctx, func() (err error) {
 		out, err = answer()

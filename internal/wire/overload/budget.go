@@ -125,10 +125,12 @@ func (b *budget) save(elapsed, worked time.Duration) {
 
 func (b *budget) step(s signals, wasLate bool, d demand) {
 	used := min(b.seats, float64(max(1, d.most)))
+	tooSlow := s.delay > tolerated
+	starved := s.delay > limits.Allowance || s.late && tooSlow
 	switch {
-	case d.waited && (s.delay > limits.Allowance || s.late && s.delay > tolerated):
+	case starved && d.waited:
 		b.seats = max(scarcest, shrink*used)
-	case s.delay > tolerated, wasLate && s.delay > toleratedWhenLate:
+	case tooSlow, wasLate && s.delay > toleratedWhenLate:
 		b.seats = max(min(b.seats, b.least()), shrink*used)
 	case b.seats < 1:
 		b.seats += scarcest / 2

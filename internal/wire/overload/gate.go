@@ -101,7 +101,7 @@ func (v *Visit) enter(ctx context.Context, of Class, bytes int, patience time.Du
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	now := g.clock.Now()
-	if t := v.ticket; t != nil && t.class <= of && !v.resumed && now.Sub(t.seatedAt) < quantum {
+	if v.keepsSeat(now, of) {
 		return nil
 	}
 	v.leave(now)
@@ -120,6 +120,14 @@ func (v *Visit) enter(ctx context.Context, of Class, bytes int, patience time.Du
 	v.leave(g.clock.Now()) // another goroutine of the call may have entered meanwhile
 	v.ticket, v.pauses, v.resumed = t, 0, false
 	return nil
+}
+
+// keepsSeat says that the visit has just queued for its seat, in no higher class than this.
+func (v *Visit) keepsSeat(now time.Time, of Class) bool {
+	if v.ticket == nil || v.resumed {
+		return false
+	}
+	return v.ticket.class <= of && now.Sub(v.ticket.seatedAt) < quantum
 }
 
 // await unlocks the gate meanwhile.

@@ -73,7 +73,8 @@ func (r *Report) Failed() string {
 	var why []string
 	for _, row := range r.Rows {
 		judge := func(what string, w Waits) {
-			if w.Lost > 0 || w.Samples == 0 || w.Refused > 0 && row.Abuse != allAtOnce {
+			wronglyRefused := w.Refused > 0 && row.Abuse != allAtOnce
+			if w.Lost > 0 || w.Samples == 0 || wronglyRefused {
 				why = append(why, fmt.Sprintf("%s: %d %s were executed, %d were refused, and %d were lost", row.Abuse, w.Samples, what, w.Refused, w.Lost))
 			}
 		}
