@@ -44,7 +44,11 @@ var (
 func Flush() {
 	var all sync.WaitGroup
 	for q := range busy.Range {
-		all.Go(q.(*queue).flush)
+		all.Add(1)
+		go func() {
+			defer all.Done()
+			q.(*queue).flush()
+		}()
 	}
 	all.Wait()
 }
