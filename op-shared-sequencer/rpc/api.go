@@ -20,6 +20,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/intake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ration"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/overload"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
@@ -201,12 +202,24 @@ func (m *methods) SendBundle(ctx context.Context, args BundleArgs) (*SendResult,
 	if err != nil {
 		return nil, err
 	}
+	if err := reach(ctx, b.Chains()...); err != nil {
+		return nil, err
+	}
 	sent, err := m.api.Send(b)
 	if err != nil {
 		return nil, err
 	}
 	sent.Auction = m.api.sureBid(sent.BundleHash)
 	return sent, nil
+}
+
+// reach has a call go on in a seat of the chains that it makes work for.
+func reach(ctx context.Context, chains ...sequence.ChainID) error {
+	lanes := make([]string, len(chains))
+	for i, id := range chains {
+		lanes[i] = id.String()
+	}
+	return overload.Reach(ctx, lanes...)
 }
 
 // Send adds a bundle to the pool.

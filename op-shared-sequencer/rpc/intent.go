@@ -26,7 +26,11 @@ func (m *methods) SendIntent(ctx context.Context, in intent.Intent) (*SendResult
 	if err := in.Check(); err != nil {
 		return nil, invalidParams("intent: %v", err)
 	}
-	return m.api.Send(sequence.IntentBundle(&in))
+	b := sequence.IntentBundle(&in)
+	if err := reach(ctx, b.Chains()...); err != nil {
+		return nil, err
+	}
+	return m.api.Send(b)
 }
 
 // SimulateIntent is sharedseq_simulateIntent: what an intent would do on the chains' present heads, and the chains, gas and
@@ -94,6 +98,9 @@ func (m *methods) Call(ctx context.Context, args client.CallArgs) (hexutil.Bytes
 
 // callAsAccount is Call with the second router.
 func (a *API) callAsAccount(ctx context.Context, args client.CallArgs) (hexutil.Bytes, error) {
+	if err := reach(ctx, sequence.ChainID(args.ChainID)); err != nil {
+		return nil, err
+	}
 	answer, err := a.Query(ctx, synccall.Query{Chain: uint64(args.ChainID), Call: engine.Call{From: args.From, To: args.To, Data: args.Data}})
 	switch {
 	case err != nil:

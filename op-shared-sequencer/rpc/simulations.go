@@ -37,6 +37,9 @@ type betweenSlots interface {
 }
 
 func (a *API) simulate(ctx context.Context, b *sequence.Bundle) (*bundlepool.BundleResult, error) {
+	if err := reach(ctx, b.Chains()...); err != nil {
+		return nil, err
+	}
 	e, err := a.pool.Check(b)
 	if err != nil {
 		return nil, toRPC(err)
@@ -143,7 +146,7 @@ func limited[T any](ctx context.Context, a *API, job simulation, run func(contex
 		return nil, &Error{Code: CodeBusy, Message: fmt.Sprintf("busy: %d simulations are running; try again, or with lower gas limits", a.cfg.MaxSimulations)}
 	}
 	defer a.simulations.Leave()
-	if err := overload.Requeue(waiting, overload.Check); err != nil {
+	if err := overload.Requeue(waiting); err != nil {
 		settle(0, 0)
 		return nil, err
 	}

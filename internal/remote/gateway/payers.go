@@ -64,7 +64,7 @@ func (p *Payers) awaitCopies(ctx context.Context, tx *signed) (done func(), _ er
 		case <-ctx.Done():
 		}
 		resume()
-		if err := cmp.Or(ctx.Err(), overload.Requeue(ctx, overload.Send)); err != nil {
+		if err := cmp.Or(ctx.Err(), overload.Requeue(ctx)); err != nil {
 			return nil, err
 		}
 	}

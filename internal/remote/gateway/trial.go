@@ -54,7 +54,7 @@ func (s *server) try(ctx context.Context, tx *signed, submit bool) (t trial, err
 		return trial{}, err
 	}
 	if s.Payers.mustWait(s.chain.ID, tx) { // it may wait for ever, and then nobody pays for its trial
-		if err := overload.Requeue(ctx, overload.Simulation); err != nil {
+		if err := overload.Demote(ctx, overload.Simulation); err != nil {
 			return trial{}, err
 		}
 	}
@@ -67,7 +67,7 @@ func (s *server) try(ctx context.Context, tx *signed, submit bool) (t trial, err
 			return true
 		}
 		worthWaiting := t.early && !t.farAhead && !t.othersAtSequencer
-		return !worthWaiting || overload.Requeue(ctx, overload.Send) != nil
+		return !worthWaiting || overload.Requeue(ctx) != nil
 	})
 	if err != nil {
 		return t, err

@@ -49,7 +49,7 @@ func (p *Places) Do(ctx context.Context, call func() error) error {
 	}
 	defer p.queue.Leave()
 	if full { // the gate may have fewer seats by now
-		if err := overload.Requeue(ctx, overload.Check); err != nil {
+		if err := overload.Requeue(ctx); err != nil {
 			return err
 		}
 	}

@@ -14,6 +14,7 @@
 // Seats, unlike a rate, need no guess of a request's cost, and hold from the first moment. Both the budget and the queue are pure:
 // gate.go adds the waiting, and watch.go the signals.
 //
-// A lost quorum or a slow L1 delays no probe, and a slow client takes no other chain's seats (signalsOf has the common lane's).
+// A lost quorum or a slow L1 delays no probe, and a slow client takes no other chain's seats. A bundle takes those of its
+// slowest chain ([Reach]).
 // Consensus and the engines' calls never pass the gate.
 package overload

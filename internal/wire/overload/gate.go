@@ -1,7 +1,10 @@
 package overload
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -41,6 +44,8 @@ type Gate struct {
 
 	mu    sync.Mutex // also of all visits
 	lanes map[string]*lane
+	// delays are those of the chains' engines, when they were last probed.
+	delays map[string]time.Duration
 }
 
 // New makes the gate of a process with so many cores.
@@ -56,10 +61,11 @@ func New(c clock.Clock, cores int, chains []string, o Observer) *Gate {
 // Visit is one request, with all its calls.
 type Visit struct {
 	gate   *Gate
-	name   string // of its lane
-	lane   *lane
+	home   string // the lane in which its calls begin
 	caller string
 
+	name    string // of the lane that it is in
+	lane    *lane
 	ticket  *ticket // nil: it has no seat, and gets none without Enter
 	pauses  int     // while there are any, others may have its seat
 	resumed bool    // it has taken its seat back without queueing
@@ -72,7 +78,7 @@ func (g *Gate) Visit(chain, caller string) *Visit {
 	if g.lanes[chain] == nil {
 		chain = Common
 	}
-	return &Visit{gate: g, name: chain, lane: g.lanes[chain], caller: caller}
+	return &Visit{gate: g, home: chain, caller: caller, name: chain, lane: g.lanes[chain]}
 }
 
 // Waiting says how long the oldest request of a class has waited in the visit's lane.
@@ -85,7 +91,7 @@ func (v *Visit) Waiting(of Class) time.Duration {
 // Enter returns when a request of so many bytes has a seat. It keeps one that it has had only briefly, unless its class falls.
 // All waits of a visit together last at most its class's patience. Error: ErrBusy.
 func (v *Visit) Enter(ctx context.Context, of Class, bytes int) error {
-	return v.enter(ctx, of, bytes, terms[of].patience)
+	return v.enter(ctx, v.home, of, bytes, terms[of].patience)
 }
 
 // Await is Enter for the next of a series of requests, which cannot be told of a refusal. It fails only when ctx ends.
@@ -93,31 +99,40 @@ func (v *Visit) Await(ctx context.Context, of Class, bytes int) error {
 	v.gate.mu.Lock()
 	v.begun, v.waited = false, 0
 	v.gate.mu.Unlock()
-	return v.enter(ctx, of, bytes, forever)
+	return v.enter(ctx, v.home, of, bytes, forever)
 }
 
-func (v *Visit) enter(ctx context.Context, of Class, bytes int, patience time.Duration) error {
+func (v *Visit) enter(ctx context.Context, name string, of Class, bytes int, patience time.Duration) error {
 	g := v.gate
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	now := g.clock.Now()
-	if v.keepsSeat(now, of) {
+	now, l := g.clock.Now(), g.lanes[name]
+	if l == v.lane && v.keepsSeat(now, of) {
 		return nil
 	}
 	v.leave(now)
-	t := v.lane.join(now, v.caller, of, bytes, v.begun)
+	t := l.join(now, v.caller, of, bytes, v.begun)
+	if l != v.lane {
+		v.lane.dispatch(now)
+	}
 	v.begun = true
-	g.wakeFor(v.lane)
+	g.wakeFor(l)
 	if t.place != nil {
 		v.await(ctx, t, patience-v.waited)
 		v.waited += g.clock.Since(now)
 	}
-	if t.place != nil {
-		v.lane.giveUp(g.clock.Now(), t)
-		g.observer.Refused(v.name, of)
+	switch {
+	case t.place == nil:
+	case errors.Is(ctx.Err(), context.Canceled): // its caller has left, which anybody can do under any load
+		l.withdraw(t)
+		return ErrBusy
+	default:
+		l.refuse(g.clock.Now(), t)
+		g.observer.Refused(name, of)
 		return ErrBusy
 	}
 	v.leave(g.clock.Now()) // another goroutine of the call may have entered meanwhile
+	v.name, v.lane = name, l
 	v.ticket, v.pauses, v.resumed = t, 0, false
 	return nil
 }
@@ -211,18 +226,36 @@ func Sleep(ctx context.Context, d time.Duration) bool {
 	return clock.SystemClock.SleepCtx(ctx, d) == nil
 }
 
-// Requeue is Enter for the visit whose call has this context, before further work of at most some class. It does nothing for the
-// node's own calls, and for work that goes on after a visit.
-func Requeue(ctx context.Context, most Class) error {
+// Requeue has the visit of ctx queue before further work, as Enter does. Like Demote and Reach, it does nothing for the node's own
+// calls, and for work that goes on after a visit.
+func Requeue(ctx context.Context) error { return requeue(ctx, Check, nil) }
+
+// Demote is Requeue in no higher class than this.
+func Demote(ctx context.Context, to Class) error { return requeue(ctx, to, nil) }
+
+// Reach is Requeue in the lane of the slowest of some chains, for a call that turns out to make work for them all.
+func Reach(ctx context.Context, chains ...string) error { return requeue(ctx, Check, chains) }
+
+func requeue(ctx context.Context, most Class, chains []string) error {
 	v, ok := ctx.Value(visitKey{}).(*Visit)
 	if !ok {
 		return nil
 	}
 	v.gate.mu.Lock()
-	t := v.ticket
+	t, name := v.ticket, cmp.Or(v.gate.slowest(chains), v.name)
 	v.gate.mu.Unlock()
 	if t == nil {
 		return nil
 	}
-	return v.Enter(ctx, min(t.class, most), 0)
+	of := min(t.class, most)
+	return v.enter(ctx, name, of, 0, terms[of].patience)
+}
+
+// slowest is empty if none of the chains has a lane. It needs the lock.
+func (g *Gate) slowest(chains []string) string {
+	known := slices.DeleteFunc(slices.Clone(chains), func(chain string) bool { return g.lanes[chain] == nil })
+	if len(known) == 0 {
+		return ""
+	}
+	return slices.MaxFunc(known, func(a, b string) int { return cmp.Compare(g.delays[a], g.delays[b]) })
 }

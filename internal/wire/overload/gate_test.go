@@ -3,6 +3,7 @@ package overload
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -30,6 +31,7 @@ func TestOneChainsTroubleRefusesNoOthersUsers(t *testing.T) {
 		refuses bool
 	}{
 		"its client is slow":        {delay: 300 * ms, refuses: true},
+		"it makes all blocks late":  {delay: 300 * ms, late: true, refuses: true},
 		"it is set aside":           {delay: 300 * ms, apart: true, refuses: true},
 		"its client hangs":          {delay: time.Hour, apart: true},
 		"its client is gone":        {failure: errors.New("refused"), apart: true},
@@ -53,14 +55,24 @@ func TestOneChainsTroubleRefusesNoOthersUsers(t *testing.T) {
 					},
 				})
 			})
-			refused := map[string]*atomic.Int64{"1": {}, "2": {}, Common: {}}
-			for range 1000 { // each lane needs five seats
-				for lane, count := range refused {
+			type users struct {
+				lane    string
+				of      Class
+				reach   []string
+				refused atomic.Int64
+			}
+			troubled := []*users{{lane: "1", of: Read}, {lane: Common, of: Simulation, reach: []string{"2", "1"}}}
+			others := []*users{
+				{lane: "2", of: Read}, {lane: Common, of: Read},
+				{lane: Common, of: Send, reach: []string{"2"}}, {lane: Common, of: Simulation, reach: []string{"2", "3"}},
+			}
+			for range 1000 { // each kind of user needs five seats
+				for _, u := range append(troubled, others...) {
 					all.Go(func() {
-						v := g.Visit(lane, "user")
+						v := g.Visit(u.lane, fmt.Sprint(u.reach))
 						defer v.Leave()
-						if v.Enter(t.Context(), Read, 0) != nil {
-							count.Add(1)
+						if v.Enter(t.Context(), u.of, 0) != nil || Reach(With(t.Context(), v), u.reach...) != nil {
+							u.refused.Add(1)
 						}
 						time.Sleep(100 * ms)
 					})
@@ -70,10 +82,13 @@ func TestOneChainsTroubleRefusesNoOthersUsers(t *testing.T) {
 			time.Sleep(5 * time.Second)
 			stop()
 			all.Wait()
-			require.Zero(t, refused["2"].Load(), name)
-			require.Zero(t, refused[Common].Load(), name)
-			if c.delay != time.Hour { // that depends on when its probe gives up
-				require.Equal(t, c.refuses, refused["1"].Load() > 0, name)
+			for _, u := range others {
+				require.Zero(t, u.refused.Load(), "%s: %v", name, u)
+			}
+			for _, u := range troubled {
+				if c.delay != time.Hour { // that depends on when its probe gives up
+					require.Equal(t, c.refuses, u.refused.Load() > 0, "%s: %v", name, u)
+				}
 			}
 		})
 	}
@@ -93,10 +108,9 @@ func full(t *testing.T, of Class) (g *Gate, seated []*Visit) {
 func TestDelayOfTheCommonLane(t *testing.T) {
 	delays := map[string]time.Duration{"1": ms, "2": 50 * ms, "3": time.Second}
 	onTime, late := []Chain{{Name: "1"}, {Name: "2"}, {Name: "3", Apart: true, Late: true}}, []Chain{{Name: "1", Late: true}, {Name: "2"}}
-	require.Equal(t, signals{delay: ms}, signalsOf(Common, false, onTime, delays))
-	require.Equal(t, signals{delay: 50 * ms}, signalsOf(Common, true, onTime, delays))
-	require.Equal(t, signals{delay: 50 * ms, late: true}, signalsOf(Common, false, late, delays))
-	require.Equal(t, signals{delay: time.Second, late: true}, signalsOf("3", false, onTime, delays))
+	require.Equal(t, signals{delay: ms}, signalsOf(Common, onTime, delays))
+	require.Equal(t, signals{delay: ms, late: true}, signalsOf(Common, late, delays))
+	require.Equal(t, signals{delay: time.Second, late: true}, signalsOf("3", onTime, delays))
 }
 
 func TestWhoIsRefusedLast(t *testing.T) {
@@ -120,6 +134,45 @@ func TestWhoIsRefusedLast(t *testing.T) {
 	})
 }
 
+type refusals struct {
+	unobserved
+	count atomic.Int64
+}
+
+func (r *refusals) Refused(string, Class) { r.count.Add(1) }
+
+func TestCallerWhoLeavesIsNotRefused(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		g, _ := full(t, Check)
+		seen := new(refusals)
+		g.observer = seen
+		ctx, hangUp := context.WithCancel(t.Context())
+		time.AfterFunc(ms, hangUp)
+		require.Error(t, g.Visit("", "leaves").Enter(ctx, Read, 0))
+		require.Zero(t, seen.count.Load())
+		require.Zero(t, g.lanes[Common].waiting)
+		require.Error(t, g.Visit("", "stays").Enter(t.Context(), Read, 0))
+		require.EqualValues(t, 1, seen.count.Load())
+	})
+}
+
+func TestEachCallOfABatchBeginsInItsOwnLane(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		g := New(clock.SystemClock, 1, []string{"1"}, unobserved{})
+		v := g.Visit("", "user")
+		running := func(of Class) [2]int {
+			return [2]int{g.lanes[Common].classes[of].running, g.lanes["1"].classes[of].running}
+		}
+		require.NoError(t, v.Enter(t.Context(), Paid, 0))
+		require.NoError(t, Reach(With(t.Context(), v), "1"))
+		v.Pause()()
+		require.NoError(t, Requeue(With(t.Context(), v)))
+		require.Equal(t, [2]int{0, 1}, running(Paid), "it keeps its class and its lane")
+		require.NoError(t, v.Enter(t.Context(), Paid, 0))
+		require.Equal(t, [2]int{1, 0}, running(Paid))
+	})
+}
+
 func TestWaitingTakesNoSeat(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		g, seated := full(t, Read)
@@ -130,14 +183,14 @@ func TestWaitingTakesNoSeat(t *testing.T) {
 		first()
 		second()
 		require.Equal(t, 4, g.lanes[Common].running, "it goes on at once")
-		require.ErrorIs(t, Requeue(ctx, Check), ErrBusy, "but queues before further work")
+		require.ErrorIs(t, Requeue(ctx), ErrBusy, "but queues before further work")
 
 		for _, v := range append(seated, other) {
 			resume := v.Pause()
 			v.Leave()
 			resume()
 		}
-		require.NoError(t, Requeue(ctx, Check), "after its visit")
+		require.NoError(t, Requeue(ctx), "after its visit")
 		require.Zero(t, g.lanes[Common].running)
 	})
 }

@@ -278,9 +278,14 @@ func (l *lane) leave(now time.Time, t *ticket) {
 	l.charge(t, took-t.prepaid)
 }
 
-// giveUp takes a request out of the queue.
-func (l *lane) giveUp(now time.Time, t *ticket) {
+// refuse ends the wait of a request whose patience is over.
+func (l *lane) refuse(now time.Time, t *ticket) {
 	l.classes[t.class].refusedAt = now
+	l.withdraw(t)
+}
+
+// withdraw takes a request out of the queue.
+func (l *lane) withdraw(t *ticket) {
 	l.unqueue(t)
 	t.flow.doubted = t.flow.tickets.Len() > 0
 	l.classes[t.class].reorder(t.flow)

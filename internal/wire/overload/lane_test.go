@@ -97,7 +97,7 @@ func (m *machine) work() {
 			j.left -= share
 			j.by.worked += share
 		case m.now.Sub(j.asked) >= terms[j.class].patience:
-			m.giveUp(m.now, j.ticket)
+			m.refuse(m.now, j.ticket)
 			j.by.refused++
 			return true
 		}
@@ -290,7 +290,7 @@ func FuzzLane(f *testing.F) {
 				if tickets[at].place == nil {
 					l.leave(now, tickets[at])
 				} else {
-					l.giveUp(now, tickets[at])
+					l.refuse(now, tickets[at])
 				}
 				l.dispatch(now)
 				tickets = slices.Delete(tickets, at, at+1)

@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/limits"
 )
 
 const (
@@ -73,10 +75,11 @@ func (g *Gate) wakeFor(l *lane) {
 func (g *Gate) follow(chains []Chain, delays map[string]time.Duration) (crowded bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	g.delays = delays
 	now := g.clock.Now()
 	for name, l := range g.lanes {
 		if l.crowded() {
-			l.follow(now, signalsOf(name, l.classes[Simulation].running > 0, chains, delays))
+			l.follow(now, signalsOf(name, chains, delays))
 			g.observer.Budget(name, l.budget.seats)
 			crowded = true
 		}
@@ -85,32 +88,35 @@ func (g *Gate) follow(chains []Chain, delays map[string]time.Duration) (crowded 
 }
 
 // signalsOf takes the delays of the engines that answer.
-//
-// The common lane's requests can reach any engine. It has the longest delay while its simulations run, or the chains are late
-// together. Otherwise it has the shortest, which is that of this process or its machine.
-func signalsOf(lane string, simulates bool, chains []Chain, delays map[string]time.Duration) (s signals) {
-	var together []time.Duration
-	for _, c := range chains {
-		if c.Apart && c.Name != lane {
-			continue
-		}
-		if delay, known := delays[c.Name]; known {
-			together = append(together, delay)
-		}
+func signalsOf(lane string, chains []Chain, delays map[string]time.Duration) (s signals) {
+	together := slices.DeleteFunc(slices.Clone(chains), func(c Chain) bool { return c.Apart && c.Name != lane })
+	s.delay = delays[lane]
+	if lane == Common {
+		s.delay = shortest(together, delays)
+	}
+	for _, c := range together {
 		s.late = s.late || c.Late
-		if c.Working {
+		slowAlone := delays[c.Name] > limits.Allowance && s.delay <= tolerated // then it does not wait for this lane's users
+		if c.Working && !slowAlone {
 			s.working++
 		}
 	}
-	switch {
-	case lane != Common, len(together) == 0:
-		s.delay = delays[lane]
-	case simulates, s.late:
-		s.delay = slices.Max(together)
-	default:
-		s.delay = slices.Min(together)
-	}
 	return s
+}
+
+// shortest is the delay of this process or its machine. It is the common lane's, whose calls go on in other lanes before they make
+// work for an engine (Reach).
+func shortest(chains []Chain, delays map[string]time.Duration) time.Duration {
+	var known []time.Duration
+	for _, c := range chains {
+		if delay, answers := delays[c.Name]; answers {
+			known = append(known, delay)
+		}
+	}
+	if len(known) == 0 {
+		return 0
+	}
+	return slices.Min(known)
 }
 
 // probe measures the delay at one engine, with one call at a time.
