@@ -38,8 +38,9 @@ const misledWriteRate Figure = "misledWritesPerSecond"
 // remoteWriteLate is the ninth decile of the milliseconds from a block's timestamp until it is the head, under remote writes.
 const remoteWriteLate Figure = "remoteWritesLateP90"
 
-// By these names Config.Rows selects only loads of writes, also for the previous release.
+// By these names Config.Rows selects only some loads, also for the previous release.
 const (
+	plainRows    = "plain loads" // after the name of a system
 	writeRows    = "remote writes"
 	setWriteRows = "remote writes in a set"
 )
@@ -49,6 +50,7 @@ type loads int
 
 const (
 	allLoads loads = iota
+	onlyPlain
 	onlyWrites
 	onlyRemoteWrites
 )
@@ -56,13 +58,15 @@ const (
 // gateway measures chains that have opted in to remote calls, and stock under the same load.
 func (c *Config) gateway(ctx context.Context, r *Report) {
 	selected := func(rows string) bool { return c.Rows != nil && c.Rows.MatchString(rows) }
-	shared := []programs{c.sharedOn(devnet.Process)[0], c.sharedOn(c.unpatched())[0]}
-	if !selected(writeRows) && !selected(setWriteRows) {
+	shared := slices.Concat(c.sharedOn(devnet.Process), c.sharedOn(c.unpatched()))
+	plain := slices.DeleteFunc(slices.Clone(shared), func(p programs) bool { return !selected(p.name() + ", " + plainRows) })
+	if len(plain) == 0 && !selected(writeRows) && !selected(setWriteRows) {
+		shared = []programs{c.sharedOn(devnet.Process)[0], c.sharedOn(c.unpatched())[0]}
 		c.gatewayLoads(ctx, r, append(shared, c.stockOn(c.unpatched())), allLoads)
 		c.writesInASet(ctx, r, shared)
 		return
 	}
-	shared = slices.Concat(c.sharedOn(devnet.Process), c.sharedOn(c.unpatched()))
+	c.gatewayLoads(ctx, r, plain, onlyPlain)
 	if selected(writeRows) {
 		c.gatewayLoads(ctx, r, shared, onlyWrites)
 	}
@@ -100,7 +104,7 @@ func (c *Config) writesInASet(ctx context.Context, r *Report, systems []programs
 func (c *Config) runLoads(ctx context.Context, r *Report, s *system, state largeState, which loads) error {
 	g := &gatewayRun{system: s, state: state, wallets: newSenders(wallets), seconds: c.pick(4, 8), got: figures{}, loads: which}
 	err := g.plainLoads(ctx)
-	if err == nil && s.shared != "" {
+	if err == nil && s.shared != "" && which != onlyPlain {
 		err = g.remoteLoads(ctx)
 	}
 	r.add(s.name, g.got)
@@ -132,8 +136,11 @@ type walletLoad struct {
 
 func (g *gatewayRun) plainLoads(ctx context.Context) error {
 	work := func(seed uint64) workload { return realWorkload(g.state.market, g.state.holders, seed) }
-	if err := g.once(ctx, g.wallets, work(0)); err != nil || g.loads != allLoads { // or the first load alone would meet cold caches
+	if err := g.once(ctx, g.wallets, work(0)); err != nil { // or the first load alone would meet cold caches
 		return err
+	}
+	if g.loads == onlyWrites || g.loads == onlyRemoteWrites {
+		return nil
 	}
 	err := g.measure(ctx,
 		walletLoad{rate: GatewayRate, cpu: GatewayCPU, senders: g.wallets, work: work(1)},
