@@ -214,10 +214,10 @@ func (m *methods) SendBundle(ctx context.Context, args BundleArgs) (*SendResult,
 }
 
 // reach has a call go on in a seat of the chains that it makes work for.
-func reach(ctx context.Context, chains ...sequence.ChainID) error {
+func reach[ID ~uint64](ctx context.Context, chains ...ID) error {
 	lanes := make([]string, len(chains))
 	for i, id := range chains {
-		lanes[i] = id.String()
+		lanes[i] = sequence.ChainID(id).String()
 	}
 	return overload.Reach(ctx, lanes...)
 }

@@ -82,6 +82,11 @@ func NewEncryptionKey(k *lane.Key, s *lane.State) *client.EncryptionKey {
 //	params: ["0x…"]           // envelope.Envelope, RLP
 //	result: as sharedseq_sendBundle
 func (m *methods) SendEncryptedBundle(ctx context.Context, data dataParam) (*SendResult, error) {
+	if e, err := envelope.Decode(data); err == nil { // otherwise the lane says why not
+		if err := reach(ctx, e.Chains...); err != nil {
+			return nil, err
+		}
+	}
 	h, err := m.api.cfg.Lane.Add(data)
 	if err != nil && !errors.Is(err, lane.ErrKnown) {
 		return nil, toRPC(err)

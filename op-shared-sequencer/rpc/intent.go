@@ -98,7 +98,7 @@ func (m *methods) Call(ctx context.Context, args client.CallArgs) (hexutil.Bytes
 
 // callAsAccount is Call with the second router.
 func (a *API) callAsAccount(ctx context.Context, args client.CallArgs) (hexutil.Bytes, error) {
-	if err := reach(ctx, sequence.ChainID(args.ChainID)); err != nil {
+	if err := reach(ctx, args.ChainID); err != nil {
 		return nil, err
 	}
 	answer, err := a.Query(ctx, synccall.Query{Chain: uint64(args.ChainID), Call: engine.Call{From: args.From, To: args.To, Data: args.Data}})

@@ -15,9 +15,11 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/bubble"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/overload"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/envelope"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/threshold"
 )
 
 type unobserved struct{}
@@ -40,15 +42,20 @@ func TestWorkForAChainNeedsASeatOfThatChain(t *testing.T) {
 		refusal := func(_ any, err error) bool { return errors.Is(err, overload.ErrBusy) }
 		for _, chain := range []sequence.ChainID{chainA, chainB} {
 			bundle := args(Transaction(chain, signed(t, chain, 0)))
+			sealed := envelope.Envelope{
+				Header:     envelope.Header{Chains: []uint64{uint64(chain)}, Gas: envelope.GasStep},
+				Ciphertext: make([]byte, envelope.MinBytes+threshold.Overhead),
+			}
 			in := intent.Intent{
 				User: common.Address{1}, Payer: common.Address{1}, Chains: []uint64{uint64(chain)}, Gas: 100_000, Deadline: uint64(now),
 				Calls: []intent.Call{{ChainID: uint64(chain), To: common.Address{2}}},
 			}
 			for method, isRefused := range map[string]func(context.Context) bool{
-				"sendBundle":     func(ctx context.Context) bool { return refusal(m.SendBundle(ctx, bundle)) },
-				"simulateBundle": func(ctx context.Context) bool { return refusal(m.SimulateBundle(ctx, bundle, nil)) },
-				"sendIntent":     func(ctx context.Context) bool { return refusal(m.SendIntent(ctx, in)) },
-				"simulateIntent": func(ctx context.Context) bool { return refusal(m.SimulateIntent(ctx, in, nil)) },
+				"sendBundle":          func(ctx context.Context) bool { return refusal(m.SendBundle(ctx, bundle)) },
+				"simulateBundle":      func(ctx context.Context) bool { return refusal(m.SimulateBundle(ctx, bundle, nil)) },
+				"sendIntent":          func(ctx context.Context) bool { return refusal(m.SendIntent(ctx, in)) },
+				"simulateIntent":      func(ctx context.Context) bool { return refusal(m.SimulateIntent(ctx, in, nil)) },
+				"sendEncryptedBundle": func(ctx context.Context) bool { return refusal(m.SendEncryptedBundle(ctx, sealed.Encode())) },
 				"call": func(ctx context.Context) bool {
 					return refusal(m.Call(ctx, client.CallArgs{ChainID: hexutil.Uint64(chain), Version: 2}))
 				},

@@ -205,6 +205,9 @@ func search(sustains func(rate float64) (bool, error)) (float64, error) {
 	held, failed := 0.0, math.Inf(1)
 	for rate := first; failed > held*finest; {
 		ok, err := sustains(rate)
+		if !ok && err == nil { // a batch that is derived, or the host, can take a few seconds from any rate
+			ok, err = sustains(rate)
+		}
 		if err != nil {
 			return 0, fmt.Errorf("finding the capacity: %w", err)
 		}

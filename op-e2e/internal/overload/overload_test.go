@@ -36,3 +36,13 @@ func TestSearchEndsJustBelowTheCapacity(t *testing.T) {
 	_, err := search(func(float64) (bool, error) { return false, nil })
 	require.ErrorContains(t, err, "not even")
 }
+
+func TestSearchOutlastsAStall(t *testing.T) {
+	tries := 0
+	found, err := search(func(rate float64) (bool, error) {
+		tries++
+		return rate <= 777 && tries%2 == 0, nil
+	})
+	require.NoError(t, err)
+	require.Greater(t, found*1.06, 777.0)
+}
