@@ -21,6 +21,7 @@ import (
 	"errors"
 	"runtime"
 	"sync"
+	"time"
 )
 
 const (
@@ -28,6 +29,14 @@ const (
 	maxWaiting = 32 << 20
 	// leastRequest is what a small request counts for.
 	leastRequest = 8 << 10
+	// patience is how long a request waits. Libraries give up after 10 s, and come back on a new connection.
+	patience = 5 * time.Second
+
+	// For lateFor after a late session, turns get one part in lateParts of the time. Each makes more work than it takes: for the
+	// server before it, and for the pool after it and at every block.
+	lateFor, lateParts = 2 * time.Second, 10
+	// mostRest bounds the rest that turns can owe, or have in advance. So a light load never waits.
+	mostRest = 500 * time.Millisecond
 )
 
 // ErrIntakeFull begins with the words of a full pool, which wallets and libraries know.
@@ -36,14 +45,18 @@ var ErrIntakeFull = errors.New("txpool is full: too many transactions wait to be
 // intake has new transactions take turns at the pool, on the processors that sessions leave. Go's scheduler knows no
 // priorities. Without turns, thousands of requests are runnable or wait for the pool's lock, and a block waits behind all of them.
 //
-// On one processor nothing is admitted while a session works. Blocks then drain the pool, their fills get shorter, and
-// the intake has the rest of the time. So it admits about as much as blocks can take.
+// On one processor nothing is admitted while a session works. But op-node and other chains' clients may need that processor too,
+// and only late blocks tell of them. Turns then rest for most of the time.
 type intake struct {
 	mu        sync.Mutex
 	building  int       // running calls of sessions
 	admitting int       // turns that have begun
 	line      list.List // of channels, each of which is closed when its turn begins
 	waiting   uint64    // bytes of the requests in the line
+
+	lateAt   time.Time   // when a session was last opened late
+	restedAt time.Time   // no turn begins before it
+	rested   *time.Timer // advances the line then; nil: none is set
 }
 
 // AdmitRequest waits until a user's transaction of some size may be added to the pool. Unless it fails, the caller has to
@@ -52,6 +65,8 @@ func (miner *Miner) AdmitRequest(ctx context.Context, size uint64) (done func(),
 	if miner == nil { // upstream's tests have backends without one
 		return func() {}, nil
 	}
+	ctx, cancel := context.WithTimeoutCause(ctx, patience, ErrIntakeFull)
+	defer cancel()
 	return miner.intake.enter(ctx, max(size, leastRequest), (*list.List).PushBack)
 }
 
@@ -91,28 +106,54 @@ func (in *intake) enter(ctx context.Context, size uint64, join func(*list.List, 
 	in.waiting -= size
 	select {
 	case <-turn:
-		return func() { in.count(&in.admitting, -1) }, nil
+		began := time.Now()
+		return func() { in.leave(began) }, nil
 	default:
 		in.line.Remove(place)
-		return nil, ctx.Err()
+		return nil, context.Cause(ctx)
+	}
+}
+
+func (in *intake) leave(began time.Time) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.admitting--
+	if now := time.Now(); now.Sub(in.lateAt) < lateFor {
+		owed := max(in.restedAt.Sub(now), -mostRest)
+		owed += now.Sub(began) * lateParts / time.Duration(runtime.GOMAXPROCS(0))
+		in.restedAt = now.Add(min(owed, mostRest))
+	}
+	in.advance()
+}
+
+// opened notes a session for a block of some timestamp, which is when it should be sealed.
+func (in *intake) opened(timestamp uint64) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	if now := time.Now(); uint64(now.Unix()) >= timestamp {
+		in.lateAt = now
 	}
 }
 
 // yield notes that a session works, until resume is called. It does not wait.
 func (in *intake) yield() (resume func()) {
-	in.count(&in.building, 1)
-	return func() { in.count(&in.building, -1) }
+	in.countBuilding(1)
+	return func() { in.countBuilding(-1) }
 }
 
-func (in *intake) count(counter *int, change int) {
+func (in *intake) countBuilding(change int) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	*counter += change
+	in.building += change
 	in.advance()
 }
 
 // advance begins the turns for which there are processors. It needs the lock.
 func (in *intake) advance() {
+	if rest := time.Until(in.restedAt); rest > 0 {
+		in.advanceAfter(rest)
+		return
+	}
 	processors := runtime.GOMAXPROCS(0)
 	if in.building > 0 {
 		processors /= 2
@@ -121,4 +162,17 @@ func (in *intake) advance() {
 		in.admitting++
 		close(in.line.Remove(in.line.Front()).(chan struct{}))
 	}
+}
+
+func (in *intake) advanceAfter(rest time.Duration) {
+	if in.rested != nil {
+		return
+	}
+	// A longer pause lets more turns share the pool's upkeep.
+	in.rested = time.AfterFunc(rest+mostRest/lateParts, func() {
+		in.mu.Lock()
+		defer in.mu.Unlock()
+		in.rested = nil
+		in.advance()
+	})
 }

@@ -20,6 +20,7 @@ import (
 	"runtime"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -81,5 +82,41 @@ func TestIntakeBoundsWhatWaits(t *testing.T) {
 			require.NotNil(t, done)
 			done()
 		}
+	})
+}
+
+func TestIntakeRestsWhileBlocksAreLate(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	synctest.Test(t, func(t *testing.T) {
+		m := new(Miner)
+		// turnsIn counts those of a millisecond, with a pause after each, while a session is opened so much ahead every second.
+		turnsIn := func(seconds int, ahead int64, pause time.Duration) (turns int) {
+			for range seconds {
+				m.intake.opened(uint64(time.Now().Unix() + ahead))
+				for began := time.Now(); time.Since(began) < time.Second; turns++ {
+					done := m.AdmitGossip()
+					time.Sleep(time.Millisecond)
+					done()
+					time.Sleep(pause)
+				}
+			}
+			return turns
+		}
+		require.Equal(t, 10_000, turnsIn(10, 1, 0), "on time")
+		require.Equal(t, 500, turnsIn(10, 0, 19*time.Millisecond), "late, under a light load")
+		require.InDelta(t, 1000, turnsIn(10, 0, 0), 150, "late")
+		turnsIn(2, 1, 0)
+		require.Equal(t, 1000, turnsIn(1, 1, 0), "on time again")
+	})
+}
+
+func TestIntakeRefusesBeforeLibrariesGiveUp(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	synctest.Test(t, func(t *testing.T) {
+		m, began := new(Miner), time.Now()
+		m.intake.yield()
+		_, err := m.AdmitRequest(context.Background(), 1)
+		require.ErrorIs(t, err, ErrIntakeFull)
+		require.Equal(t, patience, time.Since(began))
 	})
 }

@@ -138,6 +138,7 @@ func (miner *Miner) OpenSession(ctx context.Context, args *BuildPayloadArgs) (*S
 	if !miner.chain.HasState(parent.Root) {
 		return nil, nil, fmt.Errorf("%w: block %d (%s)", ErrParentStateUnavailable, parent.Number, args.Parent)
 	}
+	miner.intake.opened(args.Timestamp)
 	p := &generateParams{
 		timestamp:     args.Timestamp,
 		forceTime:     true,
