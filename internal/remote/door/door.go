@@ -56,6 +56,14 @@ func (d *Door) callerOf(remote string) string {
 	return remote
 }
 
+// classFrom keeps strangers' checks from the class of the operator's own, which would wait behind thousands.
+func classFrom(remote string, class overload.Class) overload.Class {
+	if _, stranger := stream.Source(remote); stranger && class == overload.Check {
+		return overload.PublicCheck
+	}
+	return class
+}
+
 // request is one that has passed the door. Its calls run one after another.
 type request struct {
 	*overload.Visit
@@ -112,6 +120,7 @@ func (a admitter) AdmitCall(ctx context.Context, call gethrpc.RecordedMsg) (_ co
 		ctx = r.within(ctx)
 	}
 	class, counts := classify(call.MsgMethod(), len(call.MsgParams()))
+	class = classFrom(r.remote, class)
 	if err := a.drainFor(ctx, class); err != nil {
 		return ctx, nil, err
 	}

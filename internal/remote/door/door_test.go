@@ -12,6 +12,7 @@ import (
 	"net/http/httptest"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -216,6 +217,33 @@ func TestSendsOfThoseWhoPayAreRefusedLast(t *testing.T) {
 		time.Sleep(time.Minute)
 		require.Greater(t, refused.Load(), int64(500))
 	})
+}
+
+func TestOperatorsChecksWaitBehindNoStrangers(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		w := newWorld(t, 0)
+		require.NoError(t, w.server.RegisterName("sharedseq", slowStatus{}))
+		status := func(from string, ms int) time.Duration {
+			began := time.Now()
+			require.Contains(t, w.post(from, call("sharedseq_status", ms)).Body.String(), `"result"`, "nobody's is refused")
+			return time.Since(began)
+		}
+		status(loopback, 100) // as if it had been preempted, which makes its next one look dear
+		var strangers sync.WaitGroup
+		for i := range 3000 {
+			strangers.Go(func() { status(fmt.Sprintf("[2001:db8:%x::1]:1", i), 10) })
+		}
+		synctest.Wait()
+		require.Less(t, status(loopback, 1), time.Second)
+		strangers.Wait()
+	})
+}
+
+type slowStatus struct{}
+
+func (slowStatus) Status(ms time.Duration) int {
+	time.Sleep(ms * time.Millisecond)
+	return 1
 }
 
 func TestLongBatchHoldsNobodyUp(t *testing.T) {

@@ -101,6 +101,7 @@ func (d *Door) admit(ctx context.Context, r *request, body *body, upgrade bool) 
 	default: // a health check, or a browser's preflight
 		r.class = overload.Check
 	}
+	r.class = classFrom(r.remote, r.class)
 	if r.counted > 0 {
 		if err := d.count(ctx, r.remote, r.counted); err != nil {
 			return err

@@ -232,7 +232,7 @@ func (s *socket) admit(message *body) error {
 }
 
 func (s *socket) await(class overload.Class, size int) error {
-	err := s.visit.Await(s.open, class, size)
+	err := s.visit.Await(s.open, classFrom(s.remote, class), size)
 	if err != nil || s.open.Err() != nil { // the server may read no more
 		s.visit.Leave()
 		return net.ErrClosed

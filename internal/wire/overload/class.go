@@ -10,6 +10,8 @@ const (
 	// Simulation is also any other work whose cost its caller chooses, and what is not recognised.
 	Simulation Class = iota
 	Read
+	// PublicCheck is a Check from an address that the operator has not named. Any number of strangers can send those.
+	PublicCheck
 	Send
 	// Paid is a send of somebody who has lately paid fees.
 	Paid
@@ -30,11 +32,12 @@ var terms = [classes]struct {
 	// work after its answer, at all operators.
 	rationed bool
 }{
-	Simulation: {"simulation", 1, 3 * time.Second, true},
-	Read:       {"read", 4, 3 * time.Second, false},
-	Send:       {"send", 16, 4 * time.Second, true},
-	Paid:       {"paid", 64, 5 * time.Second, false},
-	Check:      {"check", 16, forever, false},
+	Simulation:  {"simulation", 1, 3 * time.Second, true},
+	Read:        {"read", 4, 3 * time.Second, false},
+	PublicCheck: {"public-check", 4, forever, false},
+	Send:        {"send", 16, 4 * time.Second, true},
+	Paid:        {"paid", 64, 5 * time.Second, false},
+	Check:       {"check", 16, forever, false},
 }
 
 func (c Class) String() string { return terms[c].name }
