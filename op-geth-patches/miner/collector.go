@@ -28,7 +28,10 @@ const collectEvery = 5
 // PaceCollector lets a busy process gather up to so many bytes of garbage, where the collector's percentage allows less. Full
 // blocks otherwise have the whole heap marked several times a second. A quiet process keeps its size, and GOMEMLIMIT still
 // holds. It never returns, unless GOGC is set.
-func PaceCollector(most uint64) {
+//
+// Where the percentage allows more than those bytes, it falls, though not below floor. Memory that strangers hold then no longer
+// counts twice.
+func PaceCollector(most, floor uint64) {
 	if os.Getenv("GOGC") != "" {
 		return
 	}
@@ -38,14 +41,19 @@ func PaceCollector(most uint64) {
 		return s[0].Value.Uint64()
 	}
 	const percent, allocated = "/gc/gogc:percent", "/gc/heap/allocs:bytes"
-	least, before := read(percent), read(allocated)
+	usual, before := read(percent), read(allocated)
 	for range time.Tick(time.Second) {
 		now := read(allocated)
-		want := collectorPercent(least, read("/gc/heap/live:bytes"), now-before, most)
+		live := read("/gc/heap/live:bytes") + read("/gc/scan/stack:bytes")
+		want := collectorPercent(leastPercent(usual, floor, live, most), live, now-before, most)
 		if before = now; want != read(percent) { // a change stops the world
 			debug.SetGCPercent(int(want))
 		}
 	}
+}
+
+func leastPercent(usual, floor, live, most uint64) uint64 {
+	return min(usual, max(floor, 100*most/max(live, 1)))
 }
 
 // collectorPercent is bounded, as the live heap may multiply before the next look at it.

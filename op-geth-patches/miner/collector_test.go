@@ -30,3 +30,12 @@ func TestSessionCollectorPercent(t *testing.T) {
 		}
 	}
 }
+
+func TestLargeHeapGathersNoMoreGarbage(t *testing.T) {
+	const most = 100 << 20
+	for live, want := range map[uint64]uint64{most / 2: 100, most: 100, 2 * most: 50, 10 * most: 20} {
+		if got := collectorPercent(leastPercent(100, 20, live, most), live, 1<<30, most); min(got, 100) != want {
+			t.Errorf("%d MB live: %d %%, expected %d", live>>20, got, want)
+		}
+	}
+}

@@ -32,6 +32,9 @@ const (
 	maxHeaders = 256 << 10 // bytes, of one message
 	maxControl = 125       // bytes, of a control frame's payload
 
+	// readAhead is small, as every idle connection keeps it. Larger reads pass it by.
+	readAhead = 512
+
 	closeTooLarge = 1009
 	closeTryLater = 1013
 	// closeTime is how long a peer that is refused has to finish sending, and to answer the close frame.
@@ -83,7 +86,7 @@ type socket struct {
 }
 
 func (d *Door) newSocket(conn net.Conn, in io.Reader, chain, remote string) *socket {
-	s := &socket{Conn: conn, door: d, in: bufio.NewReader(in), remote: remote, caller: d.callerOf(remote)}
+	s := &socket{Conn: conn, door: d, in: bufio.NewReaderSize(in, readAhead), remote: remote, caller: d.callerOf(remote)}
 	s.open, s.cancel = context.WithCancel(context.Background())
 	s.visit = d.cfg.Gate.Visit(chain, s.caller)
 	s.message.Store(d.room.begin(s.caller))

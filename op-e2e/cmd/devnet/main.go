@@ -38,7 +38,7 @@ import (
 func main() {
 	service.KeepConnections()
 	http.DefaultTransport.(*http.Transport).DisableCompression = true // all services are near, and gzip costs them more than most answers
-	go miner.PaceCollector(512 << 20)
+	go miner.PaceCollector(512<<20, 100)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	// A second signal ends the process at once.
 	context.AfterFunc(ctx, stop)

@@ -26,5 +26,5 @@ const maxGarbage = 192 << 20
 
 // paceCollector allows a sixth of --cache for garbage, up to maxGarbage.
 func paceCollector(ctx *cli.Context) {
-	go miner.PaceCollector(min(uint64(max(ctx.Int(utils.CacheFlag.Name), 0))<<20/6, maxGarbage))
+	go miner.PaceCollector(min(uint64(max(ctx.Int(utils.CacheFlag.Name), 0))<<20/6, maxGarbage), 100)
 }
