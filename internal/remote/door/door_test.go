@@ -165,7 +165,7 @@ func TestQuota(t *testing.T) {
 func TestRefusalIsOneThatLibrariesRetry(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, 0)
-		defer w.occupy(t, overload.Paid)()
+		leave := w.occupy(t, overload.Paid)
 		const fault = `"error":{"code":-32005,"message":"this node is overloaded, and has not run the request: send it again in a second, or use another node","data":{"kind":"rate","code":-38113}}}`
 		for body, want := range map[string]string{
 			read: `{"jsonrpc":"2.0","id":7,` + fault,
@@ -181,11 +181,16 @@ func TestRefusalIsOneThatLibrariesRetry(t *testing.T) {
 		}
 		require.Zero(t, w.calls.Load())
 		require.Equal(t, http.StatusOK, w.upload(alice, "/eth/901/", strings.NewReader(read)).Code, "another lane")
-		for _, check := range []string{"", call("sharedseq_status"), call("health_status")} {
-			require.Equal(t, http.StatusOK, w.post(alice, check).Code, "checks are never shed")
-		}
 		forged := `{"jsonrpc":"2.0","id":1,"method":"sharedseq_status","METHOD":"eth_call","params":[1]}`
-		require.Contains(t, w.post(alice, forged).Body.String(), "overloaded")
+		require.Contains(t, w.post(loopback, forged).Body.String(), "overloaded")
+		var strangers sync.WaitGroup
+		for _, check := range []string{"", call("sharedseq_status"), call("health_status")} {
+			require.Equal(t, http.StatusOK, w.post(loopback, check).Code, "the operator's checks need no free seat")
+			strangers.Go(func() { assert.Equal(t, http.StatusOK, w.post(alice, check).Code, "checks are never shed") })
+		}
+		time.Sleep(time.Hour)
+		leave()
+		strangers.Wait()
 	})
 }
 
