@@ -17,7 +17,7 @@ type gate struct {
 func newGate(f opmetrics.Factory) gate {
 	return gate{
 		refused: f.NewCounterVec(prometheus.CounterOpts{Namespace: Namespace, Name: "gate_refused_total",
-			Help: "Requests that were refused so that blocks stay on time. A lane is a chain, or sharedseq. The classes are simulation, read, send and paid."}, []string{"lane", "class"}),
+			Help: "Requests that were refused so that blocks stay on time. A lane is a chain, or sharedseq. The classes are simulation, read, public-check, send and paid."}, []string{"lane", "class"}),
 		seats: f.NewGaugeVec(prometheus.GaugeOpts{Namespace: Namespace, Name: "gate_seats",
 			Help: "How many requests of a lane may work at a time. It falls while they would make blocks late."}, []string{"lane"}),
 	}

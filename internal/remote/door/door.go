@@ -1,6 +1,6 @@
 // Package door stands before op-node's public JSON-RPC servers, for HTTP and WebSocket. It knows no method's cost.
 //
-// A request's bytes need room as they arrive (room.go). Its calls count against its address's quota (quota.go). It then waits for
+// A request's bytes need room as they arrive (room.go, upload.go). Its calls count against its address's quota (quota.go). It then waits for
 // a seat of package overload, in the class that a scan suggests (scan.go). Only then does a server parse it. The server shows
 // each call to the door again, so what a request has hidden from the scan still counts.
 package door
@@ -11,6 +11,7 @@ import (
 	"time"
 
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
+	"golang.org/x/time/rate"
 
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 
@@ -37,16 +38,19 @@ type Config struct {
 
 // Door is that of one port. A nil Door lets everything pass.
 type Door struct {
-	cfg   Config
-	room  *room
-	quota *quota
+	cfg     Config
+	room    *room
+	quota   *quota
+	uploads *rate.Limiter
 
 	working  atomic.Int64 // calls that Drain waits for
 	draining atomic.Bool
 }
 
 // New makes one with an empty room.
-func New(cfg Config) *Door { return &Door{cfg: cfg, room: newRoom(), quota: newQuota(cfg.Rate)} }
+func New(cfg Config) *Door {
+	return &Door{cfg: cfg, room: newRoom(), quota: newQuota(cfg.Rate), uploads: newUploads()}
+}
 
 // callerOf says who takes turns with others: an address, or a connection where the address stands for many users.
 func (d *Door) callerOf(remote string) string {
@@ -56,10 +60,14 @@ func (d *Door) callerOf(remote string) string {
 	return remote
 }
 
-// classFrom keeps strangers' checks from the class of the operator's own, which would wait behind thousands.
-func classFrom(remote string, class overload.Class) overload.Class {
-	if _, stranger := stream.Source(remote); stranger && class == overload.Check {
-		return overload.PublicCheck
+// classFrom is the class of a request whose methods have some class.
+func classFrom(remote string, size int, class overload.Class) overload.Class {
+	_, stranger := stream.Source(remote)
+	if stranger && class == overload.Check { // or the operator's own would wait behind thousands
+		class = overload.PublicCheck
+	}
+	if size > free && class < overload.Send { // its caller chooses what it costs to parse, and to refuse call by call
+		class = overload.Simulation
 	}
 	return class
 }
@@ -120,7 +128,7 @@ func (a admitter) AdmitCall(ctx context.Context, call gethrpc.RecordedMsg) (_ co
 		ctx = r.within(ctx)
 	}
 	class, counts := classify(call.MsgMethod(), len(call.MsgParams()))
-	class = classFrom(r.remote, class)
+	class = classFrom(r.remote, len(call.MsgParams()), class)
 	if err := a.drainFor(ctx, class); err != nil {
 		return ctx, nil, err
 	}
@@ -144,10 +152,12 @@ func (a admitter) AdmitCall(ctx context.Context, call gethrpc.RecordedMsg) (_ co
 }
 
 func (d *Door) enterFromSocket(ctx context.Context, r *request, class overload.Class, params []byte) (done func(), _ error) {
-	held := d.room.begin(d.callerOf(r.remote))
-	context.AfterFunc(ctx, held.release)
-	if !held.reserve(len(params)) {
-		return nil, errNoRoom
+	if len(params) > free {
+		held := d.room.begin(d.callerOf(r.remote))
+		context.AfterFunc(ctx, held.release)
+		if !held.reserve(len(params)) {
+			return nil, errNoRoom
+		}
 	}
 	return r.Leave, r.Enter(ctx, d.classOf(r.Visit, class, params), 0)
 }

@@ -186,9 +186,9 @@ func TestRefusalIsOneThatLibrariesRetry(t *testing.T) {
 		var strangers sync.WaitGroup
 		for _, check := range []string{"", call("sharedseq_status"), call("health_status")} {
 			require.Equal(t, http.StatusOK, w.post(loopback, check).Code, "the operator's checks need no free seat")
-			strangers.Go(func() { assert.Equal(t, http.StatusOK, w.post(alice, check).Code, "checks are never shed") })
+			strangers.Go(func() { assert.Equal(t, http.StatusOK, w.post(alice, check).Code, "checks outlast reads and sends") })
 		}
-		time.Sleep(time.Hour)
+		time.Sleep(4500 * time.Millisecond)
 		leave()
 		strangers.Wait()
 	})
@@ -228,19 +228,46 @@ func TestOperatorsChecksWaitBehindNoStrangers(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, 0)
 		require.NoError(t, w.server.RegisterName("sharedseq", slowStatus{}))
-		status := func(from string, ms int) time.Duration {
-			began := time.Now()
-			require.Contains(t, w.post(from, call("sharedseq_status", ms)).Body.String(), `"result"`, "nobody's is refused")
-			return time.Since(began)
-		}
+		status := func(from string, ms int) string { return w.post(from, call("sharedseq_status", ms)).Body.String() }
 		status(loopback, 100) // as if it had been preempted, which makes its next one look dear
 		var strangers sync.WaitGroup
 		for i := range 3000 {
 			strangers.Go(func() { status(fmt.Sprintf("[2001:db8:%x::1]:1", i), 10) })
 		}
 		synctest.Wait()
-		require.Less(t, status(loopback, 1), time.Second)
+		began := time.Now()
+		require.Contains(t, status(loopback, 1), `"result"`)
+		require.Less(t, time.Since(began), time.Second)
 		strangers.Wait()
+		require.Less(t, time.Since(began), 6*time.Second, "nor do theirs pile up")
+	})
+}
+
+func TestLargeReadsWaitAmongSimulations(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		w := newWorld(t, 0)
+		defer w.occupy(t, overload.Simulation)()
+		for _, small := range []string{read, call("sharedseq_status")} {
+			require.Equal(t, http.StatusOK, w.post(alice, batch(10, small)).Code, "it overtakes them")
+			require.Equal(t, http.StatusTooManyRequests, w.post(alice, batch(100, small)).Code)
+		}
+	})
+}
+
+func TestLargeUploadsShareARate(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		w, began := newWorld(t, 0), time.Now()
+		const seconds = 2
+		junk := strings.Repeat("x", 1<<20)
+		var uploads sync.WaitGroup
+		for range (roomSize + seconds*int(w.uploads.Limit())) / len(junk) {
+			uploads.Go(func() { w.post(alice, junk) })
+		}
+		synctest.Wait()
+		require.Equal(t, http.StatusOK, w.post(bob, read).Code)
+		require.Zero(t, time.Since(began), "a small request does not wait")
+		uploads.Wait()
+		require.InDelta(t, seconds, time.Since(began).Seconds(), 0.2)
 	})
 }
 
@@ -306,7 +333,7 @@ func TestUnfinishedRequestsMakeWay(t *testing.T) {
 						served.Add(1)
 					}
 				}()
-				synctest.Wait()
+				time.Sleep(time.Second) // for its bytes to arrive
 			}
 			held := 0
 			for b := range w.room.waiting {

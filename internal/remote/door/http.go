@@ -38,7 +38,7 @@ func (d *Door) Handler(next http.Handler) http.Handler {
 		defer in.Leave()
 		body := d.room.begin(caller)
 		defer body.release()
-		if status, fault := receive(body, r); fault != nil {
+		if status, fault := d.receive(body, r); fault != nil {
 			refuse(w, status, fault, nil)
 			return
 		}
@@ -61,14 +61,14 @@ func (d *Door) Handler(next http.Handler) http.Handler {
 }
 
 // receive reads a request's body, also if the room drops it.
-func receive(into *body, r *http.Request) (status int, _ *client.Error) {
+func (d *Door) receive(into *body, r *http.Request) (status int, _ *client.Error) {
 	tooLarge := r.ContentLength > maxRequest
 	if !tooLarge {
 		most := r.ContentLength
 		if most < 0 { // not known
 			most = maxRequest
 		}
-		size, err := copyUpTo(into, r.Body, most+1)
+		size, err := d.copyUpTo(r.Context(), into, r.Body, most+1)
 		if err != nil {
 			return http.StatusBadRequest, &client.Error{Code: client.CodeInvalidParams, Message: fmt.Sprintf("reading the request: %v", err)}
 		}
@@ -78,13 +78,8 @@ func receive(into *body, r *http.Request) (status int, _ *client.Error) {
 		return http.StatusOK, nil
 	}
 	into.release()
-	_, _ = copyUpTo(io.Discard, r.Body, maxDiscarded)
+	_, _ = d.copyUpTo(r.Context(), io.Discard, r.Body, maxDiscarded)
 	return http.StatusRequestEntityTooLarge, errTooLarge
-}
-
-// copyUpTo has a small buffer, since every connection may be waiting in it.
-func copyUpTo(to io.Writer, from io.Reader, most int64) (int64, error) {
-	return io.CopyBuffer(to, io.LimitReader(from, most), make([]byte, min(most+1, 2<<10)))
 }
 
 // admit returns when a request has a seat, and its body can no longer be dropped.
@@ -101,7 +96,7 @@ func (d *Door) admit(ctx context.Context, r *request, body *body, upgrade bool) 
 	default: // a health check, or a browser's preflight
 		r.class = overload.Check
 	}
-	r.class = classFrom(r.remote, r.class)
+	r.class = classFrom(r.remote, size, r.class)
 	if r.counted > 0 {
 		if err := d.count(ctx, r.remote, r.counted); err != nil {
 			return err

@@ -157,7 +157,7 @@ func (s *socket) linger(unread uint64) {
 	defer s.Conn.Close()
 	err := s.SetReadDeadline(time.Now().Add(closeTime))
 	for closed := false; err == nil; {
-		_, err = copyUpTo(io.Discard, s.in, int64(min(unread, maxDiscarded)))
+		_, err = s.door.copyUpTo(context.Background(), io.Discard, s.in, int64(min(unread, maxDiscarded)))
 		if err != nil || closed {
 			return
 		}
@@ -186,7 +186,7 @@ func (s *socket) readFrame() error {
 	}
 	message := s.message.Load()
 	_, _ = message.Write(header)
-	got, err := copyUpTo(&unmasking{to: message, mask: mask}, s.in, int64(size))
+	got, err := s.door.copyUpTo(s.open, &unmasking{to: message, mask: mask}, s.in, int64(size))
 	switch {
 	case err != nil:
 		return err
@@ -235,7 +235,7 @@ func (s *socket) admit(message *body) error {
 }
 
 func (s *socket) await(class overload.Class, size int) error {
-	err := s.visit.Await(s.open, classFrom(s.remote, class), size)
+	err := s.visit.Await(s.open, classFrom(s.remote, size, class), size)
 	if err != nil || s.open.Err() != nil { // the server may read no more
 		s.visit.Leave()
 		return net.ErrClosed

@@ -64,7 +64,7 @@ func TestSocketWaitsForASeat(t *testing.T) {
 
 	leave := w.occupy(t, overload.Check)
 	send(t, conn, call("eth_getBalance", strings.Repeat("a", 1<<20)))
-	wait.Until(t, func() bool { return w.cfg.Gate.Visit("", "").Waiting(overload.Read) > 0 })
+	wait.Until(t, func() bool { return w.cfg.Gate.Visit("", "").Waiting(overload.Simulation) > 0 })
 	require.Zero(t, w.calls.Load())
 	leave()
 	require.Contains(t, answerAt(t, conn), `"result":1`)

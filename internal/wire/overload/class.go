@@ -10,7 +10,8 @@ const (
 	// Simulation is also any other work whose cost its caller chooses, and what is not recognised.
 	Simulation Class = iota
 	Read
-	// PublicCheck is a Check from an address that the operator has not named. Any number of strangers can send those.
+	// PublicCheck is a Check from an address that the operator has not named. Any number of strangers can send those, and what
+	// waits takes memory. So it can be refused, though only for too many of its own class.
 	PublicCheck
 	Send
 	// Paid is a send of somebody who has lately paid fees.
@@ -34,7 +35,7 @@ var terms = [classes]struct {
 }{
 	Simulation:  {"simulation", 1, 3 * time.Second, true},
 	Read:        {"read", 4, 3 * time.Second, false},
-	PublicCheck: {"public-check", 4, forever, false},
+	PublicCheck: {"public-check", 4, 5 * time.Second, false},
 	Send:        {"send", 16, 4 * time.Second, true},
 	Paid:        {"paid", 64, 5 * time.Second, false},
 	Check:       {"check", 16, forever, false},
