@@ -73,8 +73,8 @@ func TestEveryPathHasTheDoor(t *testing.T) {
 func TestOperatorLearnsOfRefusals(t *testing.T) {
 	s := servingAllPaths(t, 0)
 	sh := s.sequencer.(*shared)
-	impatient, leave := context.WithCancel(t.Context())
-	leave()
+	impatient, leave := context.WithTimeout(t.Context(), 0)
+	defer leave()
 	wait.Until(t, func() bool { // until all seats are taken
 		return sh.shedding.gate.Visit("901", "").Enter(impatient, overload.Read, 0) != nil
 	})
