@@ -47,7 +47,7 @@ const (
 	startTime = 10 * time.Minute
 	// round is the time in which each stranger acts once. A longer abuse has more rounds, so that what is kept of it adds up.
 	round = 30 * time.Second
-	// These are the usual lengths of the rows. Together with the starts, they take about ten minutes.
+	// These are the usual lengths of the rows. Together with the starts, they take eight minutes or more.
 	aloneTime, atOnceTime, overloadTime = 8 * time.Second, round, time.Minute
 	// baseFee is of a live chain's order. At a new chain's 1 gwei, the honest users alone spend the default subsidy in a minute.
 	baseFee = params.GWei / 100
