@@ -327,14 +327,16 @@ func TestUnfinishedRequestsMakeWay(t *testing.T) {
 			w, most := newWorld(t, 0), []byte(padded(maxRequest-1))
 			rest, finish := io.Pipe()
 			var served atomic.Int64
+			var uploads sync.WaitGroup
 			for i := range 20 {
-				go func() {
+				uploads.Go(func() {
 					if w.upload(address(i), "/", io.MultiReader(bytes.NewReader(most), rest)).Code == http.StatusOK {
 						served.Add(1)
 					}
-				}()
+				})
 				time.Sleep(time.Second) // for its bytes to arrive
 			}
+			synctest.Wait()
 			held := 0
 			for b := range w.room.waiting {
 				held += b.size
@@ -342,7 +344,7 @@ func TestUnfinishedRequestsMakeWay(t *testing.T) {
 			require.LessOrEqual(t, held, roomSize+20*free, name)
 			require.Equal(t, http.StatusOK, w.post(bob, padded(4<<20)).Code, name)
 			finish.Close()
-			synctest.Wait()
+			uploads.Wait()
 			require.EqualValues(t, 5, served.Load(), name)
 			require.Zero(t, w.room.total, name)
 			require.Empty(t, w.room.byCaller, name)
@@ -401,7 +403,7 @@ func TestBodyKeepsItsBytes(t *testing.T) {
 			_, _ = b.Write(part)
 		}
 		b.peek()
-		got, _ := b.take()
+		got := b.handOver()
 		require.True(t, bytes.Equal(want, got))
 	}
 }
