@@ -1,11 +1,11 @@
 package door
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"path"
 	"strings"
@@ -49,9 +49,8 @@ func (d *Door) Handler(next http.Handler) http.Handler {
 			refuse(w, http.StatusTooManyRequests, fault, text) // ethers retries no other status, and proxies ban a backend for 503
 			return
 		}
-		text, _ := body.take()
 		r = r.WithContext(in.within(r.Context()))
-		r.Body = io.NopCloser(bytes.NewReader(text))
+		r.Body = io.NopCloser(&net.Buffers{body.handOver()}) // which lets go of what was read
 		w = answerer{w, in.Visit}
 		if upgrade {
 			w = &upgrader{ResponseWriter: w, door: d, chain: chain, handshake: in}
@@ -62,13 +61,14 @@ func (d *Door) Handler(next http.Handler) http.Handler {
 
 // receive reads a request's body, also if the room drops it.
 func (d *Door) receive(into *body, r *http.Request) (status int, _ *client.Error) {
+	in := upload{Door: d}
 	tooLarge := r.ContentLength > maxRequest
 	if !tooLarge {
 		most := r.ContentLength
 		if most < 0 { // not known
 			most = maxRequest
 		}
-		size, err := d.copyUpTo(r.Context(), into, r.Body, most+1)
+		size, err := in.copyUpTo(r.Context(), into, r.Body, most+1)
 		if err != nil {
 			return http.StatusBadRequest, &client.Error{Code: client.CodeInvalidParams, Message: fmt.Sprintf("reading the request: %v", err)}
 		}
@@ -78,7 +78,7 @@ func (d *Door) receive(into *body, r *http.Request) (status int, _ *client.Error
 		return http.StatusOK, nil
 	}
 	into.release()
-	_, _ = d.copyUpTo(r.Context(), io.Discard, r.Body, maxDiscarded)
+	_, _ = in.copyUpTo(r.Context(), io.Discard, r.Body, maxDiscarded)
 	return http.StatusRequestEntityTooLarge, errTooLarge
 }
 
@@ -106,7 +106,7 @@ func (d *Door) admit(ctx context.Context, r *request, body *body, upgrade bool) 
 	if err := r.Enter(ctx, d.classOf(r.Visit, r.class, text), size); err != nil {
 		return err
 	}
-	if _, kept := body.take(); !kept {
+	if !body.keep() {
 		return errNoRoom
 	}
 	return nil

@@ -35,7 +35,7 @@ type room struct {
 
 func newRoom() *room { return &room{byCaller: map[string]int{}, waiting: map[*body]struct{}{}} }
 
-// body is the text of one request. The room may drop it at any time until it is taken.
+// body is the text of one request. The room may drop it at any time until it is kept.
 type body struct {
 	room    *room
 	caller  string
@@ -155,12 +155,21 @@ func (b *body) peek() ([]byte, bool) {
 	return b.join(), !b.dropped
 }
 
-// take is peek until release.
-func (b *body) take() ([]byte, bool) {
+// keep stops the room from dropping the body. It is false if that is too late.
+func (b *body) keep() bool {
 	b.room.mu.Lock()
 	defer b.room.mu.Unlock()
 	delete(b.room.waiting, b)
-	return b.join(), !b.dropped
+	return !b.dropped
+}
+
+// handOver gives a kept body's text to its parser. It counts until release, for the copies that the parser makes.
+func (b *body) handOver() []byte {
+	b.room.mu.Lock()
+	defer b.room.mu.Unlock()
+	text := b.join()
+	b.text = nil
+	return text
 }
 
 func (b *body) release() {

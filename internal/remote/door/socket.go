@@ -18,7 +18,7 @@ import (
 // op-geth's server parses a WebSocket's messages as they arrive, and has no hook before that. So it gets a connection that holds each
 // message back until it is complete and has a seat. Checking the frames (RFC 6455, section 5.2) remains the server's job.
 //
-// A message waits for as long as it has to, and the connection's later ones with it. To close the connection would end its
+// The connection's later messages wait with it. Only the server can refuse a message: to close the connection would end its
 // subscriptions, which not every library survives.
 
 const (
@@ -34,6 +34,10 @@ const (
 
 	// readAhead is small, as every idle connection keeps it. Larger reads pass it by.
 	readAhead = 512
+
+	// parseWait is how long a single small call waits to be parsed. It then goes on without a seat, to get one or a refusal as a
+	// call. The server thus also reads on, and finds out if the peer has left.
+	parseWait = 3 * time.Second
 
 	closeTooLarge = 1009
 	closeTryLater = 1013
@@ -57,8 +61,9 @@ func (u *upgrader) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 		return nil, nil, err
 	}
 	early, _ := buffered.Peek(buffered.Reader.Buffered())
-	s := u.door.newSocket(conn, io.MultiReader(bytes.NewReader(early), conn), u.chain, u.handshake.remote)
-	return s, bufio.NewReadWriter(bufio.NewReader(s), buffered.Writer), nil
+	s := u.door.newSocket(conn, io.MultiReader(bytes.NewReader(bytes.Clone(early)), conn), u.chain, u.handshake.remote)
+	buffered.Reader.Reset(s)
+	return s, buffered, nil
 }
 
 // Unwrap implements the interface that http.ResponseController expects.
@@ -77,16 +82,17 @@ type socket struct {
 	writing sync.Mutex // locked while the peer has yet to take some bytes
 
 	message atomic.Pointer[body] // its frames so far
-	size    int                  // of their payloads
-	headers int                  // of their headers
-	ready   []byte               // frames that the server may read
-	err     error                // what it gets after them
+	upload  upload
+	size    int    // of their payloads
+	headers int    // of their headers
+	ready   []byte // frames that the server may read
+	err     error  // what it gets after them
 	// unread is set once the peer is refused, and says how much is left of the frame that it sends.
 	unread atomic.Pointer[uint64]
 }
 
 func (d *Door) newSocket(conn net.Conn, in io.Reader, chain, remote string) *socket {
-	s := &socket{Conn: conn, door: d, in: bufio.NewReaderSize(in, readAhead), remote: remote, caller: d.callerOf(remote)}
+	s := &socket{Conn: conn, door: d, upload: upload{Door: d}, in: bufio.NewReaderSize(in, readAhead), remote: remote, caller: d.callerOf(remote)}
 	s.open, s.cancel = context.WithCancel(context.Background())
 	s.visit = d.cfg.Gate.Visit(chain, s.caller)
 	s.message.Store(d.room.begin(s.caller))
@@ -155,9 +161,10 @@ func (s *socket) Close() error {
 // linger closes the connection once the peer has. With bytes unread, it would get a reset in place of the close frame.
 func (s *socket) linger(unread uint64) {
 	defer s.Conn.Close()
+	rest := upload{Door: s.door}
 	err := s.SetReadDeadline(time.Now().Add(closeTime))
 	for closed := false; err == nil; {
-		_, err = s.door.copyUpTo(context.Background(), io.Discard, s.in, int64(min(unread, maxDiscarded)))
+		_, err = rest.copyUpTo(context.Background(), io.Discard, s.in, int64(min(unread, maxDiscarded)))
 		if err != nil || closed {
 			return
 		}
@@ -186,7 +193,8 @@ func (s *socket) readFrame() error {
 	}
 	message := s.message.Load()
 	_, _ = message.Write(header)
-	got, err := s.door.copyUpTo(s.open, &unmasking{to: message, mask: mask}, s.in, int64(size))
+	s.upload.unpaced += int64(len(header))
+	got, err := s.upload.copyUpTo(s.open, &unmasking{to: message, mask: mask}, s.in, int64(size))
 	switch {
 	case err != nil:
 		return err
@@ -195,7 +203,7 @@ func (s *socket) readFrame() error {
 	case header[0]&finalBit == 0:
 		return nil
 	}
-	s.size, s.headers = 0, 0
+	s.size, s.headers, s.upload.unpaced = 0, 0, 0
 	return s.admit(message)
 }
 
@@ -207,7 +215,7 @@ func (s *socket) readControl(header []byte, size uint64) error {
 	if _, err := io.ReadFull(s.in, frame[len(header):]); err != nil {
 		return err
 	}
-	if err := s.await(overload.Check, len(frame)); err != nil {
+	if err := s.await(s.open, overload.Check, len(frame)); err != nil {
 		return err
 	}
 	s.visit.Leave() // the server may wait to write a pong
@@ -223,20 +231,25 @@ func (s *socket) admit(message *body) error {
 	if counted > 0 {
 		s.door.awaitQuota(s.open, s.remote)
 	}
-	if err := s.await(class, size); err != nil {
+	patience, end := context.WithCancel(s.open)
+	defer end()
+	if counted <= 1 && size <= free {
+		defer s.door.cfg.Clock.AfterFunc(parseWait, end).Stop()
+	}
+	if err := s.await(patience, class, size); err != nil {
 		return err
 	}
-	frames, kept := message.take()
-	if !kept {
+	if !message.keep() {
 		return s.refuse(closeTryLater, 0)
 	}
-	s.ready = frames
+	s.ready = message.handOver()
 	return nil
 }
 
-func (s *socket) await(class overload.Class, size int) error {
-	err := s.visit.Await(s.open, classFrom(s.remote, size, class), size)
-	if err != nil || s.open.Err() != nil { // the server may read no more
+// await returns with a seat, or without one when its patience ends. It fails if the connection is closed.
+func (s *socket) await(patience context.Context, class overload.Class, size int) error {
+	_ = s.visit.Await(patience, classFrom(s.remote, size, class), size)
+	if s.open.Err() != nil { // the server may read no more
 		s.visit.Leave()
 		return net.ErrClosed
 	}

@@ -1,20 +1,25 @@
 package door
 
 import (
+	"bufio"
 	"bytes"
+	"context"
 	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/coder/websocket"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/bubble"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/wait"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/overload"
 )
@@ -166,4 +171,71 @@ func TestPeerThatTakesNoAnswersIsNotRead(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, taken.Load())
 	require.Equal(t, []byte{finalBit | 1, 1, '1'}, request)
+}
+
+func TestSmallFramesShareTheUploadsRate(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		w, began := newWorld(t, 0), time.Now()
+		const seconds = 2
+		frame := "\x00\x7e\x04\x00" + strings.Repeat("x", 1<<10)
+		unfinished := strings.Repeat(frame, 1<<10)
+		var uploads sync.WaitGroup
+		for range (roomSize + seconds*int(w.uploads.Limit())) / len(unfinished) {
+			uploads.Go(func() { io.ReadAll(w.newSocket(nil, strings.NewReader(unfinished), "", alice)) })
+		}
+		uploads.Wait()
+		require.InDelta(t, seconds, time.Since(began).Seconds(), 0.2)
+	})
+}
+
+// pipeTo is a client's way to the door without a network, so that it runs on a bubble's clock.
+type pipeTo struct {
+	world
+	served *sync.WaitGroup
+}
+
+type hijackable struct {
+	*httptest.ResponseRecorder
+	conn net.Conn
+}
+
+func (h hijackable) Hijack() (net.Conn, *bufio.ReadWriter, error) {
+	return h.conn, bufio.NewReadWriter(bufio.NewReader(h.conn), bufio.NewWriter(h.conn)), nil
+}
+
+func (p pipeTo) dial(t *testing.T) *websocket.Conn {
+	transport := &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) {
+		ours, theirs := net.Pipe()
+		p.served.Go(func() {
+			if r, err := http.ReadRequest(bufio.NewReader(ours)); assert.NoError(t, err) {
+				r.RemoteAddr = alice
+				p.Handler(p.server.WebsocketHandler(nil)).ServeHTTP(hijackable{httptest.NewRecorder(), ours}, r)
+			}
+		})
+		return theirs, nil
+	}}
+	conn, _, err := websocket.Dial(t.Context(), "ws://door", &websocket.DialOptions{HTTPClient: &http.Client{Transport: transport}}) //nolint:bodyclose // Dial has closed it
+	require.NoError(t, err)
+	return conn
+}
+
+func TestSocketIsRefusedAndNotKeptWaiting(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		p := pipeTo{newWorld(t, 0), new(sync.WaitGroup)}
+		stays, leaves := p.dial(t), p.dial(t)
+		leave := p.occupy(t, overload.Check)
+		began := time.Now()
+		send(t, stays, read)
+		require.Contains(t, answerAt(t, stays), `"id":7,"error":{"code":-32005`)
+		require.Less(t, time.Since(began), 10*time.Second, "viem's patience")
+
+		began = time.Now()
+		send(t, leaves, read)
+		require.NoError(t, leaves.CloseNow())
+		require.NoError(t, stays.CloseNow())
+		p.served.Wait()
+		require.Less(t, time.Since(began), 10*time.Second, "both connections have ended")
+		require.Zero(t, p.calls.Load())
+		leave()
+	})
 }
