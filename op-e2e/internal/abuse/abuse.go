@@ -378,12 +378,21 @@ func waits(requests []history.Request, kind history.Kind, senders []user) (w Wai
 			took = append(took, told.At.Sub(r.Sent))
 		case mayBeAccepted(r):
 			w.Lost++
+			w.LastLoss = cmp.Or(lastHeard(r), w.LastLoss)
 		default:
 			w.Refused++
 		}
 	}
 	w.Spread, w.Samples = report.SpreadOf(took), len(took)
 	return w
+}
+
+func lastHeard(r history.Request) string {
+	if len(r.Answers) == 0 {
+		return ""
+	}
+	last := r.Answers[len(r.Answers)-1]
+	return fmt.Sprintf("%s after %.0f s, %q", last.State, last.At.Sub(r.Sent).Seconds(), last.Reason)
 }
 
 // mayBeAccepted goes by a bundle's hash. A transaction's send answers only with its receipt, so anything but a refusal counts.

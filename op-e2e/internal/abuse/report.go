@@ -77,6 +77,9 @@ func (r *Report) Failed() string {
 			if w.Lost > 0 || w.Samples == 0 || wronglyRefused {
 				why = append(why, fmt.Sprintf("%s: %d %s were executed, %d were refused, and %d were lost", row.Abuse, w.Samples, what, w.Refused, w.Lost))
 			}
+			if w.LastLoss != "" {
+				why = append(why, "the last of those was "+w.LastLoss)
+			}
 		}
 		judge("plain bundles", row.Plain)
 		judge("encrypted bundles", row.Encrypted)

@@ -3,10 +3,12 @@ package abuse
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/stretchr/testify/require"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/history"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/overload"
 )
@@ -54,6 +56,10 @@ func TestWhatWasAcceptedIsLostAndTheRestRefused(t *testing.T) {
 	}
 	require.Equal(t, Waits{Refused: 2, Lost: 1}, waits(requests, history.Encrypted, []user{{}}))
 	require.Equal(t, Waits{Refused: 1, Lost: 2}, waits(requests, history.Remote, []user{{}}))
+
+	requests[2].Answers = []history.Answer{{At: time.Time{}.Add(time.Minute), State: client.Expired, Reason: "no room"}}
+	r := Report{Rows: []Row{{Encrypted: waits(requests, history.Encrypted, []user{{}})}}}
+	require.Contains(t, r.Failed(), `1 were lost; the last of those was expired after 60 s, "no room"`)
 }
 
 func TestChoose(t *testing.T) {

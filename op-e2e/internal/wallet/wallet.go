@@ -39,6 +39,8 @@ type Waits struct {
 	Refused int `json:"refused"`           // not accepted, after the retries of the user's library. Some got no answer in its time
 	Retries int `json:"retries,omitempty"` // requests that libraries have repeated, also reads
 	Told    int `json:"told,omitempty"`    // refusals that have named a tip, which the user has then paid
+	// LastLoss is what the user has last heard of the last request that was lost, if that is known.
+	LastLoss string `json:"lastLoss,omitempty"`
 }
 
 // Mishaps lists what has not gone smoothly. Each entry begins with a comma.
