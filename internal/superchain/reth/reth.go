@@ -30,6 +30,19 @@ const (
 	adminModule = "admin,"
 )
 
+// WritesEvery is after how many blocks an op-reth with PaceFlags writes to disk.
+const WritesEvery = 6
+
+// PaceFlags keep slots on time under load. No RPC tells whether a client has them.
+func PaceFlags() []string {
+	return []string{
+		// By default it writes 45 blocks at once, and a set loses rounds meanwhile.
+		"--engine.persistence-threshold=" + strconv.Itoa(WritesEvery), "--engine.memory-block-buffer-target=1",
+		// Beyond these it drops the news of transactions, and op-node has to copy its whole mempool.
+		"--txpool.max-new-txns=32768", "--txpool.max-pending-txns=32768",
+	}
+}
+
 // maxProofWindow is the most blocks that op-reth proves: 28 days at one in two seconds.
 const maxProofWindow = 1_209_600
 
@@ -63,6 +76,7 @@ func (n Node) Flags() []string {
 		"--color=never", "--log.file.max-files=0",
 		"-vv", "--log.stdout.filter=reth::cli=info", // warnings, and what it says of its start: at info, it logs every block
 		"--disable-discovery", "--nat=none", "--no-persist-peers")
+	flags = append(flags, PaceFlags()...)
 	if n.Proofs {
 		flags = append(flags, "--rpc.eth-proof-window="+strconv.Itoa(maxProofWindow))
 	}

@@ -18,6 +18,7 @@ import (
 	snflags "github.com/ethereum-optimism/optimism/op-supernode/flags"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/messages/backlog"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/reth"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/upgrades"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
@@ -192,6 +193,10 @@ func (c *checker) client(ctx context.Context, r *rollup.Config, at config.Engine
 		if l.Capability != stock.Pending || !streams {
 			c.add(Finding{Warning: !l.Needed, Chain: r.L2ChainID.Uint64(), Capability: l.Capability}, "chain %s: %s", r.L2ChainID, l.Text)
 		}
+	}
+	if usable && strings.Contains(report.Client, "reth") {
+		c.unchecked("chain %s: whether its op-reth has the flags that keep slots on time under load: unless this release's init has set it up, start it with %s",
+			r.L2ChainID, strings.Join(reth.PaceFlags(), " "))
 	}
 	for _, text := range report.Unchecked {
 		c.unchecked("chain %s: %s", r.L2ChainID, text)

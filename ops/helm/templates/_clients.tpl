@@ -104,6 +104,10 @@ volumeMounts:
 - --log.stdout.filter=reth::cli=info
 - --disable-discovery
 - --no-persist-peers
+- --engine.persistence-threshold=6
+- --engine.memory-block-buffer-target=1
+- --txpool.max-new-txns=32768
+- --txpool.max-pending-txns=32768
 {{- if .Values.keepProofs }}
 - --rpc.eth-proof-window=1209600
 {{- end }}
