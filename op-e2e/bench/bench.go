@@ -25,6 +25,7 @@ import (
 	"github.com/ethereum/go-ethereum/log"
 	"github.com/prometheus/procfs"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/reth"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 )
 
@@ -102,6 +103,9 @@ func (c *Config) pick(quick, full int) int {
 	}
 	return full
 }
+
+// windowSeconds spans op-reth's writes to disk, at blocks of one second. A shorter window could miss them all.
+func (c *Config) windowSeconds() int { return c.pick(1, 2) * reth.WritesEvery }
 
 // scenario is a part of the report.
 type scenario struct {

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/ethereum/go-ethereum"
 	"github.com/ethereum/go-ethereum/common"
@@ -102,7 +101,7 @@ func (c *Config) writesInASet(ctx context.Context, r *Report, systems []programs
 }
 
 func (c *Config) runLoads(ctx context.Context, r *Report, s *system, state largeState, which loads) error {
-	g := &gatewayRun{system: s, state: state, wallets: newSenders(wallets), seconds: c.pick(4, 8), got: figures{}, loads: which}
+	g := &gatewayRun{system: s, state: state, wallets: newSenders(wallets), seconds: c.windowSeconds(), got: figures{}, loads: which}
 	err := g.plainLoads(ctx)
 	if err == nil && s.shared != "" && which != onlyPlain {
 		err = g.remoteLoads(ctx)
@@ -136,22 +135,26 @@ type walletLoad struct {
 
 func (g *gatewayRun) plainLoads(ctx context.Context) error {
 	work := func(seed uint64) workload { return realWorkload(g.state.market, g.state.holders, seed) }
-	if err := g.once(ctx, g.wallets, work(0)); err != nil { // or the first load alone would meet cold caches
+	if g.loads == onlyWrites || g.loads == onlyRemoteWrites {
+		return g.once(ctx, g.wallets, work(0))
+	}
+	if err := g.read(ctx, ColdCallRate, DirectColdCallRate, coldCalls()); err != nil { // first, as the loads pay random holders
 		return err
 	}
-	if g.loads == onlyWrites || g.loads == onlyRemoteWrites {
-		return nil
+	if err := g.once(ctx, g.wallets, work(0)); err != nil { // or the first load alone would meet cold caches
+		return err
 	}
 	err := g.measure(ctx,
 		walletLoad{rate: GatewayRate, cpu: GatewayCPU, senders: g.wallets, work: work(1)},
 		walletLoad{rate: EstimatedRate, senders: g.wallets, work: work(2), estimated: true})
-	if err == nil {
-		err = g.read(ctx, CallRate, false)
-	}
-	if err != nil || g.shared == "" {
+	if err != nil {
 		return err
 	}
-	if err := g.read(ctx, DirectCallRate, true); err != nil {
+	calls, err := g.workloadCalls()
+	if err != nil {
+		return err
+	}
+	if err := g.read(ctx, CallRate, DirectCallRate, calls); err != nil || g.shared == "" {
 		return err
 	}
 	return g.measure(ctx, walletLoad{rate: DirectRate, cpu: DirectCPU, senders: g.wallets, work: work(3), direct: true})
@@ -344,31 +347,4 @@ func (l walletLoad) send(ctx context.Context, conn *ethclient.Client, from commo
 		}
 	}
 	return conn.SendTransaction(ctx, tx)
-}
-
-// read measures eth_call, with the calls of the real workload.
-func (g *gatewayRun) read(ctx context.Context, rate Figure, direct bool) error {
-	txs, err := sign(g.wallets, realWorkload(g.state.market, g.state.holders, 0), g.chains[0], len(g.wallets))
-	if err != nil {
-		return err
-	}
-	conn, err := g.dial(g.chains[0], direct)
-	if err != nil {
-		return err
-	}
-	requests, asking := errgroup.WithContext(ctx)
-	requests.SetLimit(sendersAtOnce)
-	asked, began := 0, time.Now()
-	for ; time.Since(began).Seconds() < float64(g.seconds) && asking.Err() == nil; asked++ {
-		call := callOf(g.wallets[asked%len(txs)].Address, txs[asked%len(txs)])
-		requests.Go(func() error {
-			_, err := conn.CallContract(asking, call, nil)
-			return err
-		})
-	}
-	if err := requests.Wait(); err != nil {
-		return fmt.Errorf("%s: %w", rate, err)
-	}
-	g.got[rate] = float64(asked) / time.Since(began).Seconds()
-	return nil
 }

@@ -141,9 +141,14 @@ func (s *system) checkHolders(ctx context.Context, holders int) error {
 	return nil
 }
 
+var balanceOfSelector = crypto.Keccak256([]byte("balanceOf(address)"))[:4]
+
+func balanceOf(token, owner common.Address) ethereum.CallMsg {
+	return ethereum.CallMsg{To: &token, Data: slices.Concat(balanceOfSelector, common.LeftPadBytes(owner[:], 32))}
+}
+
 func (s *system) balance(ctx context.Context, chain uint64, token, of common.Address) (int64, error) {
-	data := append(crypto.Keccak256([]byte("balanceOf(address)"))[:4], common.LeftPadBytes(of[:], 32)...)
-	out, err := s.eth[chain].CallContract(ctx, ethereum.CallMsg{To: &token, Data: data}, nil)
+	out, err := s.eth[chain].CallContract(ctx, balanceOf(token, of), nil)
 	return new(big.Int).SetBytes(out).Int64(), err
 }
 

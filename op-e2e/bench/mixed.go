@@ -92,7 +92,7 @@ func (c *Config) climb(ctx context.Context, r *Report, s *system, state largeSta
 	}
 	fullest := 0.0
 	best, err := plan.climb(func(rate float64) (Step, error) {
-		step, err := s.step(ctx, senders, realWorkload(state.market, state.holders, uint64(len(r.Ramps[s.name]))), rate, c.pick(4, 8))
+		step, err := s.step(ctx, senders, realWorkload(state.market, state.holders, uint64(len(r.Ramps[s.name]))), rate, c.windowSeconds())
 		if err == nil {
 			r.Ramps[s.name] = append(r.Ramps[s.name], step)
 			fullest = max(fullest, step.Full)

@@ -69,11 +69,13 @@ const (
 	RemoteWriteRate Figure = "remoteWritesPerSecond"
 	EstimatedRate   Figure = "estimatedPerSecond" // the real workload, each after eth_estimateGas
 	GatewayCPU      Figure = "gatewayCPUMsPerTransaction"
-	CallRate        Figure = "callsPerSecond" // of eth_call, on one chain
+	CallRate        Figure = "callsPerSecond"     // of eth_call, on one chain
+	ColdCallRate    Figure = "coldCallsPerSecond" // each reads a value that nobody has read before
 	// The same loads at our clients, past the gateway.
-	DirectRate     Figure = "directPerSecond"
-	DirectCPU      Figure = "directCPUMsPerTransaction"
-	DirectCallRate Figure = "directCallsPerSecond"
+	DirectRate         Figure = "directPerSecond"
+	DirectCPU          Figure = "directCPUMsPerTransaction"
+	DirectCallRate     Figure = "directCallsPerSecond"
+	DirectColdCallRate Figure = "directColdCallsPerSecond"
 
 	// One chain under a backlog of the real workload, on one core for each operator. BacklogName has the systems.
 	BacklogGas    Figure = "backlogMgasPerSecond"

@@ -20,7 +20,7 @@ const fullBlock = genesis.DefaultGasLimit / 40_000
 
 // saturate offers more transfers than the chains take.
 func (c *Config) saturate(ctx context.Context, s *system, senders []*sender) (figures, error) {
-	seconds := c.pick(4, 10)
+	seconds := c.windowSeconds()
 	txs, err := signLoad(senders, s.chains, fullBlock*(warmUp+seconds+backlog+2), transfers)
 	if err != nil {
 		return nil, err

@@ -15,6 +15,7 @@ import (
 	"github.com/ethereum/go-ethereum/rpc"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ethrpc"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/reth"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/faultnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/history"
@@ -163,7 +164,7 @@ func (d *deployment) route(from int, to network.Listener, addr string) string {
 // burst fills the mempools of an idle system, and keeps them full.
 func (c *Config) burst(ctx context.Context, r *Report, d *deployment, state largeState) error {
 	s, senders, slot := d.system, newSenders(traders), int(c.Devnet.L2BlockTime)
-	chain, rise, seconds := s.chains[0], 6*slot, c.pick(12, 30)
+	chain, rise, seconds := s.chains[0], 6*slot, c.pick(2, 6)*reth.WritesEvery
 	if err := s.renumber(ctx, senders); err != nil {
 		return err
 	}
