@@ -118,12 +118,15 @@ func explainPredeploy(err error) error {
 }
 
 func (m *eth) Call(ctx context.Context, call, block, state, header param) (any, error) {
-	q, args := question{call, block, state, header}, argsOf(call)
-	here := inPlace(ctx, m.link.calls, func() local { return m.callLocally(ctx, q, args) })
+	q := question{call, block, state, header}
+	here, answered := m.callHere(ctx, q)
+	if !answered {
+		here = inPlace(ctx, m.link.calls, func() local { return m.callLocally(ctx, q, argsOf(call)) })
+	}
 	if here.verdict != remote {
 		return here.result, explainPredeploy(here.err)
 	}
-	a, err := m.follow(ctx, q, args, synccall.Query{})
+	a, err := m.follow(ctx, q, argsOf(call), synccall.Query{})
 	if err != nil {
 		return nil, err
 	}

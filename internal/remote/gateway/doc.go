@@ -48,8 +48,8 @@
 // of the block after. Once a minute, the gateway checks with eth_newBlockFilter whether its client is this node's engine.
 //
 //   - If the engine is our op-geth, one call on its authenticated port tries and submits a transaction, or answers a plain eth_call.
-//   - If the engine is unpatched, op-node tries a transaction on its cached state, and submits it. A plain eth_call at the newest
-//     block takes one batch: that block's number, an access list and the call (batch.go).
+//   - If the engine is unpatched, op-node tries a transaction on its cached state, and submits it. It runs a simple eth_call
+//     there too (simple.go). Any other at the newest block takes one batch: that block's number, an access list and the call (batch.go).
 //   - At any other client, a transaction takes an access list, two simulations, a third for its transfers, and the submission. A read takes the first three
 //     requests one after the other.
 //

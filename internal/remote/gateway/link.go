@@ -53,7 +53,7 @@ type link struct {
 	held    *heldAnswers
 	paced   atomic.Int64 // answers that go at their users' pace
 
-	calls, traces, trials *ration.Places
+	calls, simple, traces, trials *ration.Places
 	// unbounded is the one place for simulations at a client that does not bound their answers.
 	unbounded *ration.Places
 	// reads are for the methods whose answers can have megabytes. Logs have their own, as a search can be long.
@@ -66,6 +66,7 @@ func newLink(running context.Context, cfg *Config, id sequence.ChainID) *link {
 		running: running, url: cfg.Clients[id].httpURL, waiting: make(chan struct{}, asking), held: newHeldAnswers(ration.MaxHeld, terms),
 		calls: ration.NewPlaces("calls", usualPlaces(), asking, terms), traces: ration.NewPlaces("traces and simulations", tracePlaces, asking, terms),
 		trials: ration.NewPlaces("trials of heavy transactions", usualPlaces(), asking, terms),
+		simple: ration.NewPlaces("simple calls", simplePlaces, asking, terms),
 	}
 	logs := ration.NewPlaces("searches for logs", usualPlaces(), asking, terms)
 	blocks := ration.NewPlaces("reads of blocks and receipts", usualPlaces(), asking, terms)

@@ -123,6 +123,14 @@ func (s *Schedule) OfClient(r *rollup.Config, now time.Time) (out []Risk) {
 	return out
 }
 
+// Agrees says that the client has told of its forks, and that up to a time it has op-node's.
+func (s *Schedule) Agrees(r *rollup.Config, until uint64) bool {
+	if s.Current == nil {
+		return false
+	}
+	return !slices.ContainsFunc(s.OfClient(r, time.Unix(int64(until), 0)), func(risk Risk) bool { return risk.From <= until })
+}
+
 // ifCalledOff is the advice for a client that still has the next fork that op-node lacks.
 func ifCalledOff(r *rollup.Config) string {
 	for _, fork := range forks.From(forks.Karst) {

@@ -153,7 +153,7 @@ func (e *Engine) read(ctx context.Context, note func(*scout)) {
 	if l == nil {
 		return
 	}
-	s := newScout(e.states, l)
+	s := newScout(e.states, e.public, l)
 	note(s)
 	_ = s.fetch(ctx)
 }

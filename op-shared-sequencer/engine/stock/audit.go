@@ -54,6 +54,7 @@ func (e *Engine) watchAudits(ctx context.Context, differs func(error)) {
 			if !errors.Is(err, engine.ErrDiffers) {
 				continue // a reorg may have taken the state; a client that is gone is reported elsewhere
 			}
+			e.differed.Store(true)
 			e.states.flush()
 			e.log.Error("The client has another state after a block than op-node, which reads the state anew", "err", err)
 			if differs != nil {

@@ -177,7 +177,7 @@ func examine(ctx context.Context, auth *engine.Client, cfg Config) *examination 
 		{Conditions, true, x.conditions, "", "op-node would include transactions whose conditions have failed"},
 		{News, false, x.news, "new transactions at once", "new transactions come half a second later or more"},
 		{StorageRoots, false, x.storageRoots, "conditions on storage roots", "bundles with conditions on storage roots fail"},
-		{Traces, false, x.traces, "", "a deposit or an encrypted bundle that is made to read slowly can delay slots by seconds"},
+		{Traces, false, x.traces, "", "a deposit or an encrypted bundle that is made to read slowly can delay slots by seconds, and a gateway's calls are slower"},
 	} {
 		qctx, cancel := context.WithTimeout(ctx, cmp.Or(cfg.CallTimeout, examTime))
 		err := q.ask(qctx)

@@ -94,7 +94,7 @@ func TestExamine(t *testing.T) {
 		},
 		"no traces": {
 			change: func(_, public enginetest.Answers) { delete(public, "debug_traceCall") },
-			also: "a deposit or an encrypted bundle that is made to read slowly can delay slots by seconds: " +
+			also: "a deposit or an encrypted bundle that is made to read slowly can delay slots by seconds, and a gateway's calls are slower: " +
 				"debug_traceCall: Method not found: expected debug in the client's --http.api and --ws.api",
 		},
 		"wrong chain": {

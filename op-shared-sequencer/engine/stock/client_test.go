@@ -47,7 +47,7 @@ func startClient(t *testing.T, chain *enginetest.Chain) Config {
 }
 
 func startGeth(t *testing.T, chain *enginetest.Chain) *embedded.Node {
-	n, err := embedded.Start(embedded.Config{Chain: chain.ID, Genesis: chain.Genesis, JWTSecret: testJWT, HTTP: &embedded.Listen{}})
+	n, err := embedded.Start(embedded.Config{Chain: chain.ID, Genesis: chain.Genesis, JWTSecret: testJWT, HTTP: &embedded.Listen{}, WS: &embedded.Listen{}})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, n.Close()) })
 	return n

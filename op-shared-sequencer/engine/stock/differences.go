@@ -99,6 +99,7 @@ func (d *differences) keep(number uint64, name string, write func(path string) e
 // differs returns the error for a block that the client has made in another way, and has both sides written. payload is
 // nil if it has made none.
 func (e *Engine) differs(found []string, f *miner.Finished, attrs *eth.PayloadAttributes, payload *eth.ExecutionPayloadEnvelope) error {
+	e.differed.Store(true)
 	number, hash := f.Header.Number.Uint64(), common.Hash{}
 	if payload != nil {
 		hash = payload.ExecutionPayload.BlockHash

@@ -55,9 +55,16 @@ func newDifferential(t *testing.T, seed int64) *differential {
 	if seed%2 != 0 {
 		chain.Genesis.Config.LagoonTime, chain.Rollup.LagoonTime = nil, nil
 	}
-	draw := newDraw(t, rand.New(rand.NewSource(seed)), chain)
+	return newDifferentialOn(t, chain, rand.New(rand.NewSource(seed)))
+}
+
+func newDifferentialOn(t *testing.T, chain *enginetest.Chain, r *rand.Rand) *differential {
+	draw := newDraw(t, r, chain)
 	cfg := startClient(t, chain)
 	d := &differential{bench: newBench(t, chain, cfg), draw: draw, ours: startGeth(t, chain).Engine(), counts: map[string]int{}}
+	if chain.Rollup.KarstTime == nil { // it has no blocks
+		return d
+	}
 	for _, l := range []inputLimit{bn256Pairing, blsG1MSM, blsG2MSM, blsPairing} {
 		follows, err := l.probe(t.Context(), d.public, d.head().Hash)
 		require.NoError(t, err)

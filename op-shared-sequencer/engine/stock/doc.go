@@ -31,6 +31,12 @@
 // run to the end. So their senders can delay a slot with keys that depend on each other and differ between a trace and the block,
 // such as keys derived from the sender's balance after the L1 fee. Nobody pays for the attempts that give up.
 //
+// # Users
+//
+// A gateway's trials (front.go) and simple calls (call.go) run on the same cache. They reach the client by a connection of their
+// own (users.go), on which they share requests (shared.go). Calls run here only at a head for which a sample has had the client's
+// result (callable.go).
+//
 // # Differences
 //
 //   - Two clients execute a block differently: operators that notice do not vote. Leaders retry each transaction after a

@@ -31,6 +31,7 @@ type draw struct {
 	chain   *enginetest.Chain
 	targets []common.Address
 	limits  []inputLimit
+	show    func(*program.Program) // takes a result off the stack
 }
 
 // drawnDeposits is how many random deposits a block has, after those that set its fees.
@@ -38,7 +39,7 @@ const drawnDeposits = 5
 
 // newDraw adds contracts to the chain's genesis.
 func newDraw(t *testing.T, r *rand.Rand, chain *enginetest.Chain) *draw {
-	d := &draw{Rand: r, t: t, chain: chain}
+	d := &draw{Rand: r, t: t, chain: chain, show: logTop}
 	d.targets = []common.Address{{}, enginetest.Echo, enginetest.Fail, enginetest.Log, params.HistoryStorageAddress, params.BeaconRootsAddress,
 		params.OptimismBaseFeeRecipient, params.OptimismL1FeeRecipient, enginetest.Recipient(0), enginetest.Recipient(1)}
 	for _, a := range chain.Accounts {
@@ -140,7 +141,7 @@ func (d *draw) statement(p *program.Program, depth int) {
 		p.Mstore(code, 0).Push(d.Intn(2)).Push(mostly(d, len(code), params.MaxInitCodeSize, params.MaxInitCodeSize+1)).Push(0).Push(d.Intn(2))
 		p.Op(oneOf(d, vm.CREATE, vm.CREATE2))
 	}
-	logTop(p)
+	d.show(p)
 }
 
 // precompileCall is init code that calls a precompile, and logs the outcome. Zeros follow the input up to the size.

@@ -67,6 +67,7 @@ type Engine struct {
 
 	rollup      *rollup.Config
 	differences *differences
+	differed    atomic.Bool // the client has had other results than op-node, since its start
 	unaudited   chan *sealed
 
 	headMu sync.Mutex // of the chain
@@ -109,7 +110,7 @@ func Dial(ctx context.Context, cfg Config) (*Engine, error) {
 		rollup: cfg.Rollup, differences: newDifferences(cfg.Differences, cfg.Log.New("chain", c.Chain())),
 		unaudited: make(chan *sealed, maxSealed), cold: newCold(),
 	}
-	e.front = newFront(e)
+	e.front = &front{e: e}
 	if err := e.start(ctx, cfg); err != nil {
 		e.Close()
 		return nil, e.Wrap("start", err)
@@ -128,7 +129,12 @@ func (e *Engine) start(ctx context.Context, cfg Config) (err error) {
 	if err != nil {
 		return err
 	}
-	e.states = newStates(e.public)
+	forUsers, err := jsonrpc.Dial(ctx, cfg.Public, jsonrpc.Options{})
+	if err != nil {
+		return fmt.Errorf("a second connection to the public RPC: %s", explain(err))
+	}
+	e.front.users = newUsers(e, forUsers)
+	e.states = newStates()
 	e.states.canonical(genesis.Root, genesis.Hash())
 	if e.chain, err = core.NewRemoteChain(e.config, consensus.New(nil), genesis, e.stateAt); err != nil {
 		return err
@@ -166,6 +172,9 @@ func (e *Engine) Close() {
 	}
 	if e.public != nil {
 		e.public.Close()
+	}
+	if e.front.users != nil {
+		e.front.users.Close()
 	}
 	e.done.Wait()
 	if e.pool != nil {

@@ -39,7 +39,7 @@ func (h *history) name() common.Hash {
 
 // newHistory has a state of which only the client knows at first.
 func newHistory(t *testing.T, seed int64) *history {
-	h := &history{t: t, random: rand.New(rand.NewSource(seed)), states: newStates(nil), blocks: map[common.Hash]values{}, read: map[common.Hash]bool{}}
+	h := &history{t: t, random: rand.New(rand.NewSource(seed)), states: newStates(), blocks: map[common.Hash]values{}, read: map[common.Hash]bool{}}
 	genesis := newValues()
 	h.change(genesis, 40)
 	h.store(h.name(), genesis)

@@ -22,6 +22,7 @@ type runner struct {
 	*reader
 	purpose local.Purpose // of the call in progress
 	e       *Engine
+	users   *users // with whom it shares single reads; nil: it is a block's
 
 	header  *types.Header  // of the block, once a transaction has run
 	block   *state.StateDB // that a transaction runs on, or has last
@@ -62,7 +63,7 @@ func (e *Engine) stateAt(root common.Hash) (*state.StateDB, error) {
 	if l == nil {
 		return nil, fmt.Errorf("no block with the state %s is known", root)
 	}
-	r := &reader{states: e.states, layer: l, turn: make(chan struct{}, 1), ctx: context.Background()}
+	r := &reader{states: e.states, rpc: e.public, layer: l, turn: make(chan struct{}, 1), ctx: context.Background()}
 	return state.NewWithReader(root, e.states.db, &runner{reader: r, e: e})
 }
 
@@ -178,11 +179,19 @@ func (r *runner) miss() {
 	r.singles--
 }
 
+// share has a user's value cached, together with those of others. The read that follows finds it, or the failure.
+func (r *runner) share(note func(*scout)) {
+	if r.users != nil {
+		_ = r.call("the state", func(ctx context.Context) error { return r.users.cache(ctx, r.layer, note) })
+	}
+}
+
 func (r *runner) Account(addr common.Address) (*types.StateAccount, error) {
 	a, ok, _, err := find(r.layer, addr, accountsOf)
 	switch {
 	case err == nil && !ok:
 		r.miss()
+		r.share(func(s *scout) { s.accounts[addr] = true })
 		return r.reader.Account(addr)
 	case a == nil:
 		return nil, err
@@ -200,5 +209,6 @@ func (r *runner) Storage(addr common.Address, key common.Hash) (common.Hash, err
 		return common.Hash{}, nil
 	}
 	r.miss()
+	r.share(func(s *scout) { s.slots[at] = true })
 	return r.reader.Storage(addr, key)
 }

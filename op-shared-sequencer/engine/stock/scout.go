@@ -10,6 +10,7 @@ import (
 	"github.com/ethereum/go-ethereum/core/vm"
 	"github.com/ethereum/go-ethereum/miner"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/jsonrpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 )
 
@@ -89,6 +90,7 @@ func (e *Engine) try(evm *vm.EVM, header *types.Header, tx *types.Transaction) (
 // nothing.
 type scout struct {
 	*states
+	rpc   jsonrpc.Client
 	layer *layer
 	// block is the state between two transactions of a block on the layer. What the block has changed it has read before,
 	// so that is cached. nil: the scout only takes notes.
@@ -100,12 +102,12 @@ type scout struct {
 	met      values // that were read, and that the block has changed
 }
 
-func newScout(s *states, l *layer) *scout {
-	return &scout{states: s, layer: l, accounts: map[common.Address]bool{}, slots: map[slot]bool{}, met: newValues()}
+func newScout(s *states, c jsonrpc.Client, l *layer) *scout {
+	return &scout{states: s, rpc: c, layer: l, accounts: map[common.Address]bool{}, slots: map[slot]bool{}, met: newValues()}
 }
 
 func (r *runner) scout(block *state.StateDB) *scout {
-	s := newScout(r.states, r.layer)
+	s := newScout(r.states, r.rpc, r.layer)
 	s.block = block
 	return s
 }

@@ -20,10 +20,9 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 )
 
-// states reads the states of the client's blocks, and keeps what it has read or what blocks made here have changed.
+// states keeps what was read of the states of the client's blocks, and what blocks made here have changed.
 type states struct {
-	rpc jsonrpc.Client
-	db  *noTries
+	db *noTries
 
 	mu     sync.Mutex
 	layers lru.BasicLRU[common.Hash, *layer] // by state root
@@ -36,9 +35,9 @@ const (
 	readTime   = 5 * time.Second
 )
 
-func newStates(c jsonrpc.Client) *states {
+func newStates() *states {
 	return &states{
-		rpc: c, db: newNoTries(),
+		db:     newNoTries(),
 		layers: lru.NewBasicLRU[common.Hash, *layer](keptStates), codes: lru.NewSizeConstrainedCache[common.Hash, []byte](keptCode),
 	}
 }
@@ -84,6 +83,7 @@ func (s *states) canonical(root, block common.Hash) {
 // reader reads one state, value by value. It implements state.Reader.
 type reader struct {
 	*states
+	rpc    jsonrpc.Client
 	layer  *layer
 	failed atomic.Pointer[error]
 	turn   chan struct{}   // full during a call of a session

@@ -50,11 +50,11 @@ func TestSurvey(t *testing.T) {
 	require.NoError(t, err)
 	t.Cleanup(client.Close)
 
-	ahead, single := newStates(client), newStates(client)
+	ahead, single := newStates(), newStates()
 	for _, s := range []*states{ahead, single} {
 		s.canonical(head.Hash, head.Hash)
 	}
-	s := newScout(ahead, ahead.layer(head.Hash))
+	s := newScout(ahead, client, ahead.layer(head.Hash))
 	all := []common.Address{{}, {19: 1}}
 	for i := range maxSurveyed { // more than a call asks for
 		all = append(all, common.Address{2, byte(i >> 8), byte(i)})
@@ -67,7 +67,7 @@ func TestSurvey(t *testing.T) {
 	}
 	require.NoError(t, s.fetch(t.Context()))
 	require.EqualValues(t, 2, requests.Load(), "one batch for both surveys, and one for the accounts that there are")
-	one := &reader{states: single, layer: single.layer(head.Hash), ctx: t.Context()}
+	one := &reader{states: single, rpc: client, layer: single.layer(head.Hash), ctx: t.Context()}
 	for _, addr := range all {
 		want, err := one.Account(addr)
 		require.NoError(t, err)
