@@ -6,6 +6,7 @@ import (
 	"math/big"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
@@ -413,4 +414,22 @@ func TestHoldsBeginWithTheVersion(t *testing.T) {
 	s.refuses(trading(s.empty(), 901), "holds its chains")
 	s.run(2)
 	require.Equal(t, bundle, s.last.Steps[0].Bundle)
+}
+
+func TestWhichEnvelopesAreTooSlow(t *testing.T) {
+	s := holding(t, 2)
+	s.add(s.sealed())
+	s.add(s.declaring(7_000_000, key("stranger")))
+	s.run(1)
+	heavy, leader := s.state().Queue[1].ID, s.lanes[0]
+	tooSlow := func(round int) []common.Hash {
+		leader.Round(round, func(int) bool { return true })
+		work, err := leader.Plan(s.empty())
+		require.NoError(t, err)
+		return work.TooSlow
+	}
+	require.Empty(t, tooSlow(1), "the lost round may be its leader's fault")
+	leader.Wasted(700 * time.Millisecond)
+	require.Empty(t, tooSlow(0))
+	require.Equal(t, []common.Hash{heavy}, tooSlow(1))
 }

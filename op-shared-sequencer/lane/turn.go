@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/ethereum/go-ethereum/common"
+
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane/keygen"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -54,6 +56,8 @@ type Work struct {
 	Closed []sequence.ChainID
 	// Decline: the leader declines all that is due, or with Holds leaves it waiting; another operator lets it do so.
 	Decline bool
+	// TooSlow are envelopes that the leader leaves waiting, although it tries those before them.
+	TooSlow []common.Hash
 	// Holds: a bundle that waits closes its chains, and needs no attempt. That is so from protocol version 3 on.
 	Holds bool
 	// Listed are the holds that another leader's subblock begins.
@@ -77,7 +81,7 @@ func (l *Lane) Plan(sub *sequence.Subblock) (Work, error) {
 	}
 	l.turn.plans, l.turn.planned, l.turn.opened = l.turn.plans+1, sequence.Subblock{Slot: sub.Slot, Version: sub.Version}, len(opened)
 	if st.holds() {
-		return Work{Due: st.Due, Closed: st.held(func(e *Entry) bool { return !e.open() }), Decline: l.troubled(), Holds: true}, nil
+		return Work{Due: st.Due, Closed: st.held(func(e *Entry) bool { return !e.open() }), Decline: l.troubled(), TooSlow: l.tooSlow(st), Holds: true}, nil
 	}
 	return Work{Due: st.Due, Closed: l.closed(st), Decline: l.lenient() && l.turn.plans > maxPlans}, nil
 }

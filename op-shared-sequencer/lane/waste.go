@@ -3,6 +3,8 @@ package lane
 import (
 	"time"
 
+	"github.com/ethereum/go-ethereum/common"
+
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/envelope"
 )
 
@@ -23,7 +25,23 @@ func (l *Lane) hasTimeFor(st *Step, e *envelope.Envelope) bool {
 	if !st.credited() {
 		return l.waste <= wasteToPause
 	}
-	return st.beyondCredit(e) <= uint64(envelope.MaxGas)>>(l.waste/wasteToPause)
+	return st.beyondCredit(e) <= l.gasWithoutCredit()
+}
+
+func (l *Lane) gasWithoutCredit() uint64 { return uint64(envelope.MaxGas) >> (l.waste / wasteToPause) }
+
+// tooSlow returns, after a lost round, the envelopes that this operator would no longer list. If they cost this round too, the next
+// leader runs none, and those of senders who pay may be dropped with them.
+func (l *Lane) tooSlow(st *Step) (ids []common.Hash) {
+	if l.turn.round == 0 {
+		return nil
+	}
+	for _, e := range st.Queue {
+		if st.uncovered(e.Envelope.Sender, e.Envelope.Gas) > l.gasWithoutCredit() {
+			ids = append(ids, e.ID)
+		}
+	}
+	return ids
 }
 
 // Wasted notes time that went into decrypted bundles which were taken back.

@@ -205,29 +205,52 @@ func TestEnvelopeTooSlowForATurn(t *testing.T) {
 		w := s.ops[0]
 		hash := w.encryptedBridge(0)
 		s.listed()
-		w.seq.patient.Store(true)
-		w.a().engine.SetHook(func(ctx context.Context, call string) error {
-			if call == "execute" {
-				<-ctx.Done()
-			}
-			return ctx.Err()
-		})
-		for heights := 0; w.status(hash).State == bundlepool.Pending; heights++ {
-			require.LessOrEqual(t, heights, 5*s.subblocks)
-			w.run(time.Until(w.seq.Due(nil)))
-			var sub *sequence.Subblock
-			for round := 0; sub == nil; round++ {
-				require.LessOrEqual(t, round, 4)
-				w.lane.Round(round, func(int) bool { return true })
-				ctx, cancel := context.WithTimeout(bg, 200*time.Millisecond)
-				sub, _ = w.seq.Propose(ctx, nil)
-				cancel()
-				w.run(100 * time.Millisecond)
-			}
-			s.agree(sub)
-		}
+		s.loseRounds(w.a().engine, 200*time.Millisecond, hash)
 		require.Equal(t, bundlepool.Expired, w.status(hash).State)
 	})
+}
+
+// loseRounds has the first operator lead until a bundle has ended, while one of its engines runs no bundle within a turn.
+func (s *set) loseRounds(slow *enginefake.Engine, turn time.Duration, bundle common.Hash) {
+	w := s.ops[0]
+	w.seq.patient.Store(true)
+	slow.SetHook(func(ctx context.Context, call string) error {
+		if call == "execute" {
+			<-ctx.Done()
+		}
+		return ctx.Err()
+	})
+	for heights := 0; w.status(bundle).State == bundlepool.Pending; heights++ {
+		require.LessOrEqual(s.t, heights, 5*s.subblocks)
+		w.run(time.Until(w.seq.Due(nil)))
+		var sub *sequence.Subblock
+		for round := 0; sub == nil; round++ {
+			require.LessOrEqual(s.t, round, 4)
+			w.lane.Round(round, func(int) bool { return true })
+			ctx, cancel := context.WithTimeout(bg, turn)
+			sub, _ = w.seq.Propose(ctx, nil)
+			cancel()
+			w.run(100 * time.Millisecond)
+		}
+		s.agree(sub)
+	}
+}
+
+func TestStrangersSlowEnvelopeTakesNoOtherWithIt(t *testing.T) {
+	withKey(t, 1, func(t *testing.T, s *set) {
+		s.atVersion(protocol.V3)
+		w := s.ops[0]
+		light := w.encrypted(0, item(w.a(), enginefake.Tx(accounts[0], chainA, 0)))
+		heavy := &sequence.Bundle{Items: []sequence.BundleItem{item(w.b(), enginefake.Tx(accounts[1], chainB, 0)), item(w.a(), enginefake.Tx(accounts[1], chainA, 0))}, Expiry: w.now() + 30}
+		header := lanetest.Header(w.lane.State(), heavy)
+		header.Gas = 7_000_000
+		_, err := w.lane.Add(lanetest.SealAs(w.lane.State(), header, heavy.Encode(), accounts[1]))
+		require.NoError(t, err)
+		s.listed()
+		require.Len(t, w.lane.State().Queue, 2)
+		s.loseRounds(w.b().engine, 600*time.Millisecond, light)
+		require.Equal(t, bundlepool.Executed, w.status(light).State)
+	}, func(w *world) { w.b().rollup.BlockTime = 1 })
 }
 
 // The next leader begins before the others' shares have come.

@@ -82,7 +82,7 @@ func (f *front) lead(ctx context.Context) error {
 	}
 	for _, d := range work.Due {
 		v := sequence.Verdict{Kind: sequence.Declined}
-		if !work.Decline {
+		if !work.Decline && !slices.Contains(work.TooSlow, d.Envelope) {
 			if v, err = f.tryOwn(ctx, d); err != nil {
 				return err
 			}

@@ -284,8 +284,7 @@ func (b *bench) flow(c crowd, lasts time.Duration) generator.Flow {
 		at, from := turn%strangers%len(b.nodes), caller.Caller{Address: caller.Stranger(c.number*strangers + turn%strangers)}
 		return c.do(ctx, stranger{
 			bench: b, Account: c.accounts[turn%strangers], caller: from, regular: c.accounts[at], turn: uint64(turn), expiry: expiry,
-			operator: rpc.NewClient(from.Dial(b.nodes[at].Sequencer), rpc.DefaultPoll),
-			gateway:  ethclient.NewClient(from.Dial(gatewayOf(b.nodes[at], b.chain))), client: dial(b.nodes[at].Engines[b.chain]),
+			node: b.nodes[at], operator: rpc.NewClient(from.Dial(b.nodes[at].Sequencer), rpc.DefaultPoll),
 		})
 	}}
 }
@@ -395,7 +394,7 @@ func lastHeard(r history.Request) string {
 	return fmt.Sprintf("%s after %.0f s, %q", last.State, last.At.Sub(r.Sent).Seconds(), last.Reason)
 }
 
-// mayBeAccepted goes by a bundle's hash. A transaction's send answers only with its receipt, so anything but a refusal counts.
+// mayBeAccepted goes by a bundle's hash. A transaction counts unless its send was refused, or got no answer.
 func mayBeAccepted(r history.Request) bool {
 	if r.Kind == history.Remote || r.Kind == history.Transaction {
 		return !r.Refused

@@ -9,7 +9,6 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/crypto"
-	"github.com/ethereum/go-ethereum/ethclient"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
@@ -34,7 +33,7 @@ var hoards = []abuse{
 		for i := range uint64(each) {
 			tx := s.bulky(callBytes)
 			tx.Nonce = gap + each*s.turn + i
-			send(ctx, s.gateway, s.regular, tx)
+			s.send(ctx, s.gateway(), s.regular, tx)
 		}
 		return nil
 	}},
@@ -43,13 +42,13 @@ var hoards = []abuse{
 		tx.Nonce = s.turn / strangers
 		for _, wei := range []int64{100, 200} { // the second replaces the first
 			tx.Tip, tx.FeeCap = big.NewInt(wei), big.NewInt(wei)
-			send(ctx, s.client, s.Account, tx)
+			s.send(ctx, s.node.Engines[s.chain], s.Account, tx)
 		}
 		return nil
 	}},
 	{"remote calls behind gaps", func(ctx context.Context, s stranger) error {
 		tx := devnet.There(s.chain, devnet.Tx{Chain: s.other, Nonce: gap + s.turn, To: s.Address, Data: make([]byte, bundleBytes-256)})
-		send(ctx, s.gateway, s.Account, tx)
+		s.send(ctx, s.gateway(), s.Account, tx)
 		return nil
 	}},
 	{"envelopes behind gaps", func(ctx context.Context, s stranger) error {
@@ -66,7 +65,7 @@ var hoards = []abuse{
 		const each, addresses = 4, 1000 // op-geth takes no more in one filter
 		criteria := map[string]any{"address": make([]common.Address, addresses)}
 		for range each {
-			_ = s.gateway.Client().CallContext(ctx, nil, "eth_newFilter", criteria)
+			s.call(ctx, s.gateway(), "eth_newFilter", criteria)
 		}
 		return nil
 	}},
@@ -101,6 +100,6 @@ func (s stranger) forFarSlot(from devnet.Account) rpc.BundleArgs {
 	return args
 }
 
-func send(ctx context.Context, to *ethclient.Client, from devnet.Account, tx devnet.Tx) {
-	_ = to.SendTransaction(ctx, must.Get(from.Sign(tx)))
+func (s stranger) send(ctx context.Context, url string, from devnet.Account, tx devnet.Tx) {
+	s.call(ctx, url, "eth_sendRawTransaction", hexutil.Bytes(must.Get(must.Get(from.Sign(tx)).MarshalBinary())))
 }

@@ -1,6 +1,7 @@
 package abuse
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -15,9 +16,11 @@ import (
 	"github.com/ethereum/go-ethereum/core/vm/program"
 	"github.com/ethereum/go-ethereum/ethclient"
 	"github.com/ethereum/go-ethereum/params"
+	"github.com/segmentio/encoding/json"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/caller"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/history"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
@@ -48,7 +51,7 @@ var abuses = []abuse{
 	{"bundles that never run", func(ctx context.Context, s stranger) error {
 		return s.with(ctx, s.large(), func(args rpc.BundleArgs) {
 			args.Conditions = []rpc.ConditionArgs{{ChainID: (*hexutil.Uint64)(&s.chain), BlockNumberMin: new(hexutil.Uint64(1 << 40))}}
-			_, _ = s.operator.SendBundle(ctx, args)
+			s.call(ctx, s.node.Sequencer, "sharedseq_sendBundle", args)
 		})
 	}},
 	{"batches of bad calls", badCalls},
@@ -122,8 +125,24 @@ type stranger struct {
 	turn    uint64         // counts those of the whole crowd
 	expiry  uint64
 
-	operator        *rpc.Client
-	gateway, client *ethclient.Client // that operator's, of the home chain
+	node     history.Node // the operator that it uses
+	operator *rpc.Client
+}
+
+func (s stranger) gateway() string { return gatewayOf(s.node, s.chain) }
+
+// call ignores the answer. go-ethereum's client encodes a request twice, and for large ones that would take the processor from L1
+// and from the honest users, who share this process.
+func (s stranger) call(ctx context.Context, url, method string, param any) {
+	s.post(ctx, url, must.Get(json.Marshal(map[string]any{"jsonrpc": "2.0", "id": 1, "method": method, "params": []any{param}})))
+}
+
+func (s stranger) post(ctx context.Context, url string, body []byte) {
+	req := must.Get(http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(body)))
+	req.Header.Set("Content-Type", "application/json")
+	if res, err := s.caller.RoundTrip(req); err == nil {
+		_ = res.Body.Close()
+	}
 }
 
 func (s stranger) with(ctx context.Context, b *devnet.Bundle, send func(rpc.BundleArgs)) error {
@@ -154,18 +173,13 @@ func (s stranger) large() *devnet.Bundle {
 	return b
 }
 
-// badCalls sends a batch of ten thousand calls of a method that does not exist.
+const badCall = `{"jsonrpc":"2.0","id":1,"method":"sharedseq_nothing"}`
+
+// badBatch has ten thousand calls of a method that does not exist.
+var badBatch = []byte("[" + strings.Repeat(badCall+",", 9_999) + badCall + "]")
+
 func badCalls(ctx context.Context, s stranger) error {
-	const call = `{"jsonrpc":"2.0","id":1,"method":"sharedseq_nothing"}`
-	batch := "[" + strings.Repeat(call+",", 9_999) + call + "]"
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, s.first.URL, strings.NewReader(batch))
-	if err != nil {
-		return err
-	}
-	req.Header.Set("Content-Type", "application/json")
-	if res, err := s.caller.RoundTrip(req); err == nil {
-		_ = res.Body.Close()
-	}
+	s.post(ctx, s.first.URL, badBatch)
 	return nil
 }
 

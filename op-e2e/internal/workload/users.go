@@ -162,17 +162,23 @@ func (s *sender) transact(ctx context.Context, r *history.Request, tx devnet.Tx)
 		defer cancel()
 		return engine.CallContext(ctx, &receipt, method, arg)
 	}
-	err = call(receiptTime, "eth_sendRawTransactionSync", raw)
+	send := func() error { return call(receiptTime, "eth_sendRawTransactionSync", raw) }
+	if s.Caller != nil { // its library sends and then polls, so it knows whether the node has accepted the transaction
+		send = func() error { return engine.CallContext(ctx, nil, "eth_sendRawTransaction", raw) }
+	}
+	err = send()
 	if tip := NamedTip(err); tip != nil { // the user does as it is told
 		tx.Tip = tip
 		raw, err = s.signInstead(r, raw, tx)
 		if err != nil {
 			return err
 		}
-		err = call(receiptTime, "eth_sendRawTransactionSync", raw)
+		err = send()
 	}
-	if caller.Refused(err) {
+	unanswered := s.Caller != nil && errors.Is(err, context.DeadlineExceeded)
+	if caller.Refused(err) || unanswered {
 		s.w.refused(r)
+		return err
 	}
 	if late, ok := errors.AsType[rpc.Error](err); err != nil && !errors.Is(err, context.DeadlineExceeded) && (!ok || late.ErrorCode() != codeTimeout) {
 		return err
