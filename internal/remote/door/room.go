@@ -44,6 +44,7 @@ type body struct {
 	size    int
 	counted int
 	dropped bool
+	onDrop  func() // may be nil
 }
 
 func (r *room) begin(caller string) *body { return &body{room: r, caller: caller} }
@@ -100,6 +101,18 @@ func (b *body) reserve(size int) bool {
 	return b.growTo(size)
 }
 
+// waitWith also counts what the body's wait keeps in memory. giveUp ends that wait, if the room drops the body.
+func (b *body) waitWith(size int, giveUp func()) {
+	b.room.mu.Lock()
+	defer b.room.mu.Unlock()
+	b.onDrop = giveUp
+	if b.dropped {
+		giveUp()
+		return
+	}
+	b.growTo(b.size + size)
+}
+
 func (b *body) growTo(size int) bool {
 	r, more := b.room, size-free-b.counted
 	if more <= 0 {
@@ -146,6 +159,9 @@ func (b *body) drop() {
 	delete(b.room.waiting, b)
 	b.recycle()
 	b.text, b.size, b.dropped = nil, 0, true
+	if b.onDrop != nil {
+		b.onDrop()
+	}
 }
 
 // peek returns the text so far, for a moment. It is false if that was dropped.

@@ -39,6 +39,10 @@ const (
 	// call. The server thus also reads on, and finds out if the peer has left.
 	parseWait = 3 * time.Second
 
+	// socketSize is about what a connection takes, with its goroutines. Any other message has no limit on its wait, and nobody
+	// notices meanwhile if the peer leaves. So its connection counts in the room.
+	socketSize = 48 << 10
+
 	closeTooLarge = 1009
 	closeTryLater = 1013
 	// closeTime is how long a peer that is refused has to finish sending, and to answer the close frame.
@@ -235,6 +239,8 @@ func (s *socket) admit(message *body) error {
 	defer end()
 	if counted <= 1 && size <= free {
 		defer s.door.cfg.Clock.AfterFunc(parseWait, end).Stop()
+	} else {
+		message.waitWith(socketSize, end)
 	}
 	if err := s.await(patience, class, size); err != nil {
 		return err

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/coder/websocket"
@@ -237,5 +238,28 @@ func TestSocketIsRefusedAndNotKeptWaiting(t *testing.T) {
 		require.Less(t, time.Since(began), 10*time.Second, "both connections have ended")
 		require.Zero(t, p.calls.Load())
 		leave()
+	})
+}
+
+func TestSocketsThatWaitTakeRoom(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		w := newWorld(t, 0)
+		leave := w.occupy(t, overload.Check)
+		const sockets = 2000
+		message := "\x81\x7e\x20\x00" + padded(8<<10)
+		var waiting atomic.Int64
+		for range sockets {
+			waiting.Add(1)
+			go func() {
+				defer waiting.Add(-1)
+				io.ReadAll(w.newSocket(nil, strings.NewReader(message), "", alice))
+			}()
+			synctest.Wait()
+		}
+		require.InDelta(t, roomSize*3/2/socketSize, waiting.Load(), 100)
+		leave()
+		synctest.Wait()
+		require.Zero(t, waiting.Load())
+		require.True(t, w.roomIsEmpty())
 	})
 }

@@ -46,6 +46,8 @@ type demand struct {
 	// waited says that a request has found no seat, and most is how many have had one at a time. Both count from the last step.
 	waited bool
 	most   int
+	// thronged says that many of the rationed classes have come, whether or not they had to wait.
+	thronged bool
 	// worked is the time in which the rationed classes have had seats, since the last signals.
 	worked time.Duration
 	// queued is for how long the queue has not been empty.
@@ -128,7 +130,7 @@ func (b *budget) step(s signals, wasLate bool, d demand) {
 	tooSlow := s.delay > tolerated
 	starved := s.delay > limits.Allowance || s.late && tooSlow
 	switch {
-	case starved && d.waited:
+	case starved && (d.waited || d.thronged):
 		b.seats = max(scarcest, shrink*used)
 	case tooSlow, wasLate && s.delay > toleratedWhenLate:
 		b.seats = max(min(b.seats, b.least()), shrink*used)

@@ -219,3 +219,28 @@ func BenchmarkVisit(b *testing.B) {
 		v.Leave()
 	}
 }
+
+// On one core, requests that never block run one after the other, and each finds a free seat.
+func TestRequestsThatNeverWaitAreRationedToo(t *testing.T) {
+	for takes, rationed := range map[time.Duration]bool{ms: true, 20 * ms: false} {
+		bubble.Test(t, func(t *testing.T) {
+			ctx, stop := context.WithCancel(t.Context())
+			defer stop()
+			g := New(clock.SystemClock, 1, []string{"1"}, unobserved{})
+			go g.Run(ctx, Sequencer{
+				Chains: func() []Chain { return []Chain{{Name: "1"}} },
+				Probe:  func(ctx context.Context, _ string) error { return clock.SystemClock.SleepCtx(ctx, 300*ms) },
+			})
+			const lasts = 20 * time.Second
+			var worked time.Duration
+			for began := time.Now(); time.Since(began) < lasts; {
+				v := g.Visit(Common, "stranger")
+				require.NoError(t, v.Enter(ctx, Send, 0))
+				time.Sleep(takes)
+				worked += takes
+				v.Leave()
+			}
+			require.Equal(t, rationed, worked < lasts/3, "%v of work in requests of %v", worked, takes)
+		})
+	}
+}

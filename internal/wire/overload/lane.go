@@ -19,6 +19,9 @@ const (
 	firstGuess = 5 * time.Millisecond
 	// perByte is about what a byte takes to parse. It only orders requests whose time is not known yet.
 	perByte = 20 * time.Nanosecond
+	// throng is how many requests of the rationed classes within a budget's step count as a queue. Short ones that never block find
+	// a free seat however many they are, as they queue in Go's scheduler instead.
+	throng = 10
 )
 
 // lane is a fair queue before some seats. It does no I/O and reads no clock.
@@ -36,6 +39,10 @@ type lane struct {
 	queuedAt time.Time // since when somebody waits
 	waited   bool      // since the budget's last step
 	most     int       // likewise, of those that run
+	thronged bool      // likewise
+	// lately is the number of rationed requests that have had a seat since latelyFrom.
+	lately     int
+	latelyFrom time.Time
 	// worked is the time of the rationed classes' seats since the last signals, up to countedAt.
 	worked    time.Duration
 	countedAt time.Time
@@ -94,13 +101,13 @@ func newLane(cores int) *lane {
 // follow has the budget take in the signals of a moment.
 func (l *lane) follow(now time.Time, s signals) {
 	l.count(now)
-	d := demand{waited: l.waited, most: l.most, worked: l.worked}
+	d := demand{waited: l.waited, thronged: l.thronged, most: l.most, worked: l.worked}
 	l.worked = 0
 	if l.waiting > 0 {
 		d.queued = now.Sub(l.queuedAt)
 	}
 	if l.budget.follow(now, s, d) {
-		l.waited, l.most = false, l.running
+		l.waited, l.thronged, l.most = false, false, l.running
 	}
 	l.dispatch(now)
 }
@@ -117,7 +124,7 @@ func (l *lane) count(now time.Time) {
 
 // crowded says whether the budget needs signals.
 func (l *lane) crowded() bool {
-	return l.waited || float64(l.most) > l.budget.least() || !l.budget.atRest()
+	return l.waited || l.thronged || float64(l.most) > l.budget.least() || !l.budget.atRest()
 }
 
 // join queues a request, which may get a seat at once. One that has begun goes before its caller's others.
@@ -209,11 +216,22 @@ func (l *lane) dispatch(now time.Time) {
 		l.level = max(l.level, c.served)
 		l.unqueue(t)
 		l.seat(now, t, c.price(t))
+		if terms[t.class].rationed {
+			l.noteThrong(now)
+		}
 		if t.seated != nil {
 			close(t.seated)
 		}
 	}
 	l.waited = l.waited || l.waiting > 0
+}
+
+func (l *lane) noteThrong(now time.Time) {
+	if now.Sub(l.latelyFrom) > stepEvery {
+		l.lately, l.latelyFrom = 0, now
+	}
+	l.lately++
+	l.thronged = l.thronged || l.lately >= throng
 }
 
 // next returns the class that gets a seat now, or nil. It is the one that will have had least after its first request. So a class
