@@ -63,8 +63,9 @@ func TestUsersShareRequests(t *testing.T) {
 			users.Go(func() {
 				came := time.Now()
 				answered, err := c.user(t.Context(), "one of many")
-				assert.NoError(t, err)
-				assert.False(t, answered.at.Before(came), "the head was asked for before its user came")
+				if assert.NoError(t, err) {
+					assert.False(t, answered.at.Before(came), "the head was asked for before its user came")
+				}
 				assert.LessOrEqual(t, time.Since(came), 2*roundTrip)
 			})
 			time.Sleep(roundTrip / 10)
@@ -82,8 +83,9 @@ func TestOneUsersReadFailsNoOthers(t *testing.T) {
 			honest := func() {
 				came := time.Now()
 				_, err := c.user(t.Context(), "good")
-				assert.NoError(t, err, trouble)
-				assert.LessOrEqual(t, time.Since(came), shareTime+2*roundTrip, trouble)
+				if assert.NoError(t, err, trouble) {
+					assert.LessOrEqual(t, time.Since(came), shareTime+2*roundTrip, trouble)
+				}
 			}
 			users.Go(honest) // the next two share a request behind it
 			synctest.Wait()
