@@ -9,6 +9,12 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
+// These are of calls that each read a value which nobody has read before.
+const (
+	coldCallRate       Figure = "coldCallsPerSecond"
+	directColdCallRate Figure = "directColdCallsPerSecond"
+)
+
 // calls returns the next eth_call of a load.
 type calls func() ethereum.CallMsg
 

@@ -138,7 +138,7 @@ func (g *gatewayRun) plainLoads(ctx context.Context) error {
 	if g.loads == onlyWrites || g.loads == onlyRemoteWrites {
 		return g.once(ctx, g.wallets, work(0))
 	}
-	if err := g.read(ctx, ColdCallRate, DirectColdCallRate, coldCalls()); err != nil { // first, as the loads pay random holders
+	if err := g.read(ctx, coldCallRate, directColdCallRate, coldCalls()); err != nil { // first, as the loads pay random holders
 		return err
 	}
 	if err := g.once(ctx, g.wallets, work(0)); err != nil { // or the first load alone would meet cold caches

@@ -69,13 +69,11 @@ const (
 	RemoteWriteRate Figure = "remoteWritesPerSecond"
 	EstimatedRate   Figure = "estimatedPerSecond" // the real workload, each after eth_estimateGas
 	GatewayCPU      Figure = "gatewayCPUMsPerTransaction"
-	CallRate        Figure = "callsPerSecond"     // of eth_call, on one chain
-	ColdCallRate    Figure = "coldCallsPerSecond" // each reads a value that nobody has read before
+	CallRate        Figure = "callsPerSecond" // of eth_call, on one chain
 	// The same loads at our clients, past the gateway.
-	DirectRate         Figure = "directPerSecond"
-	DirectCPU          Figure = "directCPUMsPerTransaction"
-	DirectCallRate     Figure = "directCallsPerSecond"
-	DirectColdCallRate Figure = "directColdCallsPerSecond"
+	DirectRate     Figure = "directPerSecond"
+	DirectCPU      Figure = "directCPUMsPerTransaction"
+	DirectCallRate Figure = "directCallsPerSecond"
 
 	// One chain under a backlog of the real workload, on one core for each operator. BacklogName has the systems.
 	BacklogGas    Figure = "backlogMgasPerSecond"

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/big"
 	"sync/atomic"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -27,22 +26,6 @@ type Front interface {
 	WatchCall(ctx context.Context, watch common.Address, params ...any) (WatchedCall, error)
 	// UninstallFilter says whether the engine has had the filter. That shows whether a public RPC is this engine's.
 	UninstallFilter(ctx context.Context, id string) (bool, error)
-}
-
-// Caller is a Front that has the head's state in this process.
-type Caller interface {
-	// SimpleCall is WatchCall at the newest block. It is false if the client has to answer: the call is heavy, it fails, or the
-	// client might have another result. A call that reaches watch ends there.
-	SimpleCall(ctx context.Context, watch common.Address, call SimpleCall) (WatchedCall, bool)
-}
-
-// SimpleCall is an eth_call without fees, lists or overrides. A zero value stands for a field that is left out.
-type SimpleCall struct {
-	From  common.Address
-	To    *common.Address
-	Gas   uint64
-	Value *big.Int
-	Data  []byte
 }
 
 // FrontOf returns nil if an engine has no Front, or is not connected yet.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"strings"
 
+	"github.com/ethereum/go-ethereum"
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/segmentio/encoding/json"
@@ -20,9 +21,14 @@ const (
 	maxSimple = 64 << 10
 )
 
+// simpleCaller is an engine.Front that has the head's state in this process.
+type simpleCaller interface {
+	SimpleCall(ctx context.Context, watch common.Address, call ethereum.CallMsg) (_ engine.WatchedCall, answered bool)
+}
+
 // callHere has an engine in this process answer and judge an eth_call in one run. It is false if the client has to.
 func (s *server) callHere(ctx context.Context, q question) (local, bool) {
-	here, able := s.front(ctx).Front.(engine.Caller)
+	here, able := s.front(ctx).Front.(simpleCaller)
 	if !able {
 		return local{}, false
 	}
@@ -46,7 +52,7 @@ func (s *server) callHere(ctx context.Context, q question) (local, bool) {
 }
 
 // simpleCall is false for all that clients may read in different ways, such as other fields, nulls, or a field that comes twice.
-func simpleCall(q question) (call engine.SimpleCall, simple bool) {
+func simpleCall(q question) (call ethereum.CallMsg, simple bool) {
 	atLatest := q.block == nil || bytes.Equal(*q.block, *latestTag)
 	overrides := q.state != nil || q.header != nil
 	if !atLatest || overrides || q.call == nil || len(*q.call) > maxSimple {
@@ -73,7 +79,7 @@ func simpleCall(q question) (call engine.SimpleCall, simple bool) {
 	return call, true
 }
 
-func readField(into *engine.SimpleCall, name, text string) (ok bool) {
+func readField(into *ethereum.CallMsg, name, text string) (ok bool) {
 	if !strings.HasPrefix(text, "0x") {
 		return false
 	}

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/ethereum/go-ethereum"
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core/types"
@@ -19,7 +20,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/embedded"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/stock"
@@ -30,7 +30,7 @@ func paramOf(text string) param { return new(json.RawMessage(text)) }
 
 func TestWhichCallsAreSimple(t *testing.T) {
 	const to = `"to":"0x0100000000000000000000000000000000000000"`
-	for text, want := range map[string]engine.SimpleCall{
+	for text, want := range map[string]ethereum.CallMsg{
 		`{}`:                            {},
 		`{ ` + to + ` , "data":"0x12"}`: {To: &common.Address{1}, Data: []byte{0x12}},
 		`{"data":"0x12","input":"0x12","gas":"0x5","value":"0x6","from":"0x0200000000000000000000000000000000000000"}`: {

@@ -119,7 +119,7 @@ func (r *results) gateway() string {
 		r.ratios("… CPU for each, the client's to the gateway's", bench.DirectCPU, own(bench.GatewayCPU)),
 		r.spreads(line{bench.EstimatedRate, "With an estimate before each"}), r.toStock(bench.EstimatedRate, bench.EstimatedRate),
 		r.spreads(line{bench.CallRate, "As `eth_call`"}), r.ratios("… to the client", bench.CallRate, own(bench.DirectCallRate)),
-		r.spreads(line{bench.ColdCallRate, "`eth_call` of state that is in no cache"}), r.ratios("… to the client", bench.ColdCallRate, own(bench.DirectColdCallRate)),
+		r.spreads(line{"coldCallsPerSecond", "`eth_call` of state that is in no cache"}), r.ratios("… to the client", "coldCallsPerSecond", own("directColdCallsPerSecond")),
 		r.spreads(line{bench.RemoteMixRate, "With a twentieth of remote swaps"}),
 		r.spreads(line{bench.LocalWriteRate, "Local writes"}), r.spreads(line{bench.RemoteWriteRate, "Remote writes"}),
 		r.ratios("… to local writes", bench.RemoteWriteRate, own(bench.LocalWriteRate)),

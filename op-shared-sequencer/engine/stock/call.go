@@ -6,6 +6,7 @@ import (
 	"errors"
 	"math/big"
 
+	"github.com/ethereum/go-ethereum"
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core"
 	"github.com/ethereum/go-ethereum/core/tracing"
@@ -23,10 +24,9 @@ const (
 	callMisses = 16
 )
 
-var _ engine.Caller = (*front)(nil)
-
-// SimpleCall implements engine.Caller, with one run on the cached state.
-func (f *front) SimpleCall(ctx context.Context, watch common.Address, call engine.SimpleCall) (engine.WatchedCall, bool) {
+// SimpleCall is WatchCall for a call without fees or lists, in one run on the head's cached state. A call that reaches watch ends
+// there. It is false if the client has to answer: the call is heavy, it fails, or the client might have another result.
+func (f *front) SimpleCall(ctx context.Context, watch common.Address, call ethereum.CallMsg) (engine.WatchedCall, bool) {
 	ctx = engine.Passive(ctx)
 	head := f.callable(ctx)
 	if head == nil || call.Gas > head.gas {
@@ -37,7 +37,7 @@ func (f *front) SimpleCall(ctx context.Context, watch common.Address, call engin
 }
 
 // call is false if the client has to answer. That includes a call that reverts, as clients word that in their own ways.
-func (f *front) call(ctx context.Context, head *callHead, watch common.Address, call engine.SimpleCall) (engine.WatchedCall, bool) {
+func (f *front) call(ctx context.Context, head *callHead, watch common.Address, call ethereum.CallMsg) (engine.WatchedCall, bool) {
 	db, r, err := f.users.stateAt(ctx, head.Root)
 	if err != nil {
 		return engine.WatchedCall{}, false

@@ -18,6 +18,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ethereum/go-ethereum"
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/consensus/misc/eip1559"
@@ -49,7 +50,7 @@ func chainAt(fork string) *enginetest.Chain {
 }
 
 // here is op-node's answer, which has to be the client's too.
-func (b *bench) here(call engine.SimpleCall) (result []byte, answered bool) {
+func (b *bench) here(call ethereum.CallMsg) (result []byte, answered bool) {
 	b.t.Helper()
 	out, answered := b.front.SimpleCall(b.t.Context(), watched, call)
 	if !answered {
@@ -67,7 +68,7 @@ func (b *bench) here(call engine.SimpleCall) (result []byte, answered bool) {
 
 func (b *bench) answers(p *program.Program) bool {
 	b.t.Helper()
-	_, answered := b.here(engine.SimpleCall{Data: p.Bytes()})
+	_, answered := b.here(ethereum.CallMsg{Data: p.Bytes()})
 	return answered
 }
 
@@ -127,8 +128,8 @@ func (d *draw) precompiles() map[string]*program.Program {
 	return all
 }
 
-func (d *draw) simpleCall(to *common.Address, data []byte) engine.SimpleCall {
-	return engine.SimpleCall{
+func (d *draw) simpleCall(to *common.Address, data []byte) ethereum.CallMsg {
+	return ethereum.CallMsg{
 		From: oneOf(d, common.Address{}, d.target()), To: to, Data: data,
 		Gas: oneOf[uint64](d, 0, 0, 3_000_000, 1<<24, 1<<24+1, 50_000_000),
 	}
@@ -198,8 +199,8 @@ func (b *bench) rival(parent common.Hash, deposits ...[]byte) common.Hash {
 	return p.ExecutionPayload.BlockHash
 }
 
-func balanceOf(addr common.Address) engine.SimpleCall {
-	return engine.SimpleCall{Data: program.New().Push(addr).Op(vm.BALANCE).Push(0).Op(vm.MSTORE).Return(0, 32).Bytes()}
+func balanceOf(addr common.Address) ethereum.CallMsg {
+	return ethereum.CallMsg{Data: program.New().Push(addr).Op(vm.BALANCE).Push(0).Op(vm.MSTORE).Return(0, 32).Bytes()}
 }
 
 // Derivation moves the client's head without this engine.
@@ -262,7 +263,7 @@ func TestWhichCallsAreLeftToTheClient(t *testing.T) {
 	require.True(t, b.answers(reads(200, callMisses+1)), "what was read stays cached")
 
 	caught := program.New().Call(nil, watched, 0, 0, 0, 0, 0)
-	out, answered := b.front.SimpleCall(t.Context(), watched, engine.SimpleCall{Data: caught.Bytes()})
+	out, answered := b.front.SimpleCall(t.Context(), watched, ethereum.CallMsg{Data: caught.Bytes()})
 	require.True(t, answered && out.Reaches)
 
 	b.differed.Store(true)
@@ -320,10 +321,10 @@ func TestClientsThatRunCallsInAnotherWay(t *testing.T) {
 	answers.Store(new([2]string))
 	requests.Store(&[2]string{`[{"input":`, `[{"gas":"0x989680","input":`})
 	b.seal(b.run(nil))
-	left, answered := b.front.SimpleCall(t.Context(), watched, engine.SimpleCall{Data: gas.Bytes()})
+	left, answered := b.front.SimpleCall(t.Context(), watched, ethereum.CallMsg{Data: gas.Bytes()})
 	require.True(t, answered)
 	require.InDelta(t, 10_000_000, new(big.Int).SetBytes(left.Result).Int64(), 60_000, "the client's own default")
-	_, answered = b.here(engine.SimpleCall{Data: gas.Bytes(), Gas: 10_000_001})
+	_, answered = b.here(ethereum.CallMsg{Data: gas.Bytes(), Gas: 10_000_001})
 	require.False(t, answered)
 }
 

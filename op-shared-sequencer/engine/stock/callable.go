@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/ethereum/go-ethereum"
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core/types"
@@ -15,7 +16,6 @@ import (
 	"github.com/ethereum/go-ethereum/rpc"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/upgrades"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 )
 
 // No specification says what an eth_call sees of its block, or how much gas it gets. Clients differ in that by version and by
@@ -106,7 +106,7 @@ func (f *front) clientsGas(ctx context.Context, head *callHead) (uint64, error) 
 	if !schedule.Agrees(f.e.rollup, head.Time) {
 		return 0, errors.New("the client has other upgrades than op-node")
 	}
-	ours, ok := f.call(ctx, head, common.MaxAddress, engine.SimpleCall{Gas: sampleGas, Data: sampleCode})
+	ours, ok := f.call(ctx, head, common.MaxAddress, ethereum.CallMsg{Gas: sampleGas, Data: sampleCode})
 	if !ok || !bytes.Equal(ours.Result, named) || len(unnamed) != len(named) {
 		return 0, fmt.Errorf("a sample call gives %s here, and %s at the client", ours.Result, named)
 	}
