@@ -55,7 +55,8 @@ func (s *server) callHere(ctx context.Context, q question) (local, bool) {
 func simpleCall(q question) (call ethereum.CallMsg, simple bool) {
 	atLatest := q.block == nil || bytes.Equal(*q.block, *latestTag)
 	overrides := q.state != nil || q.header != nil
-	if !atLatest || overrides || q.call == nil || len(*q.call) > maxSimple {
+	small := q.call != nil && len(*q.call) <= maxSimple
+	if !atLatest || overrides || !small {
 		return call, false
 	}
 	var fields map[string]string
